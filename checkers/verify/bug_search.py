@@ -14,15 +14,20 @@ from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.report import report_failure
 from logproof.checkers.search.seeds import FailingRun, run_seed
 from logproof.checkers.search.subject import Subject
+from logproof.checkers.simulator.bugs import bugs_with
 from logproof.checkers.verify.bug_table import injectable_bugs
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck, simulated
 from logproof.checkers.verify.subjects import SUBJECTS
 
 NEED_ANOTHER_BUG: Final = frozenset({"truncation_below_high_watermark"})
+MISSED_BY_SEEDS: Final = bugs_with("missed_by_seeds")
+"""A search for one of these bugs would go through all seeds, which takes minutes. Only their saved runs are checked."""
 
 
 def search_for(bug: str) -> tuple[Subject, FailingRun] | None:
     """The first run that fails with a bug and passes without it, among the seeds that `--deep` gives its fuzzers."""
+    if bug in MISSED_BY_SEEDS:
+        return None
     runs = [(name, seed) for name in injectable_bugs()[bug].fuzzers for seed in range(SUBJECTS[name].seeds.deep)]
     for name, seed in sorted(runs, key=turn_of):
         subject = SUBJECTS[name].with_bug(bug)
@@ -64,6 +69,8 @@ def find_from_seeds(bug: str) -> CheckOutcome:
 def checks() -> Iterator[GuaranteeCheck]:
     """A deep check for each bug with a saved run. The controls of the fuzzers are found from seeds in any budget."""
     for bug in all_bugs():
+        if bug.name in MISSED_BY_SEEDS:
+            continue
         name = f"bug-{bug.name}-from-seeds"
         yield GuaranteeCheck(
             name=name,

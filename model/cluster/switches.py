@@ -234,6 +234,7 @@ class Switches:
     """A leader lowers its high watermark to the offset of a follower that fetches from below it."""
     refused_request_arrives_again: bool = bug(
         finding="refused-expansion",
+        missed_by_seeds="a copy of AlterPartition that is held back until a later one has been refused",
         refused_step="controller_alter_partition",
         invisible_to_scripts=misses.BETWEEN_MESSAGES,
     )

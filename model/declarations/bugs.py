@@ -51,6 +51,8 @@ class Facts(TypedDict, total=False):
     """What a script would need, if clients could see the bug with the faults of `--start`."""
     invisible_to_scripts: str
     """Why clients can't see the bug with those faults. A bug of brokers has one of these three facts about scripts."""
+    missed_by_seeds: str
+    """What the bug needs, if no fuzzer was seen to get there. Then a written scenario gives its saved run."""
     missed_by_specs: str
     """Why no main spec refuses a step."""
     missed_by_contracts: str

@@ -263,6 +263,7 @@ class Switches:
     answer_outlives_ownership: bool = bug(
         kafka_guard="ConsumerCoordinator.fetchCommittedOffsets",
         violates="member_begin",
+        missed_by_seeds="a response to OffsetFetch that outlasts a rebalance, as in the scene `late-offsets-eager`",
         missed_by_contracts=misses.NEEDLESS_WORK,
         missed_by_histories="a repeat, but only after another owner has committed meanwhile, which these runs lack",
     )

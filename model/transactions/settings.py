@@ -81,7 +81,9 @@ class TransactionSwitches:
         transaction_version=1,
     )
     late_marker: bool = bug(finding="delayed-marker", transaction_version=1)
-    epoch_taken_at_commit: bool = bug(finding="rejoined-worker")
+    epoch_taken_at_commit: bool = bug(
+        finding="rejoined-worker", missed_by_seeds="a member that is fenced and rejoins between a poll and its commit"
+    )
     """A KIP-848 member stages its offsets in its latest epoch, although it has been fenced since its poll."""
     unsent_records_miss_commit: bool = bug(finding="early-end-txn", transaction_version=2)
     """A producer commits once no batch is in flight. What it has not sent yet goes into its next transaction."""
@@ -94,6 +96,7 @@ class TransactionSwitches:
         kafka_lacks="run on 4.4.0: librdkafka fenced an idle Java producer, and aborted a transaction. The Java "
         "producer's own abort then gave it the new epoch. Its next commit succeeded without its record, committed "
         "librdkafka's open transaction, and fenced librdkafka",
+        missed_by_seeds="a fenced producer that ends its transaction right after its successor has ended one",
         transaction_version=2,
     )
     """An EndTxn of version 2 counts as a retry if its epoch is one lower, even if a successor has raised the epoch."""
@@ -102,6 +105,7 @@ class TransactionSwitches:
     epoch_not_requested_after_abort: bool = bug(
         kafka_lacks="run on 4.4.0: a retried batch expired during `abortTransaction`. The abort succeeded, and "
         "`beginTransaction` threw an `IllegalStateException`. No committed record was lost",
+        missed_by_seeds="a retried batch that expires during an abort",
         transaction_version=1,
     )
     """If a retried batch expires during an abort, the producer waits for a new epoch, and does not ask for it."""

@@ -18,7 +18,7 @@ from logproof.checkers.search.subject import Outcome
 from logproof.checkers.search.table import Seeds
 from logproof.checkers.simulator.bugs import HARMLESS, PARTS
 from logproof.checkers.simulator.result import Result as Counts
-from logproof.checkers.verify import catalogue, fuzzing
+from logproof.checkers.verify import bug_search, catalogue, fuzzing
 from logproof.checkers.verify.check import Goals
 from logproof.checkers.verify.results.runner import Backlog, Result, run_one
 from logproof.cli import verify
@@ -215,3 +215,10 @@ def test_only_fuzzers_that_can_inject_a_bug_look_for_it():
 def test_a_fuzzer_that_examines_more_than_its_entry_says_gives_no_verdict(monkeypatch):
     add_fuzzer(monkeypatch, lambda *_: Outcome(examined={FAST.about("REP-1"): 1}))
     assert "examines REP-1; add that to its entry" in fuzzing.fuzz("toy", range(3)).problem
+
+
+def test_a_bug_that_no_seed_shows_has_a_saved_run_in_place_of_a_search():
+    searched = {check.name for check in bug_search.checks()}
+    unsearched = {bug.name for bug in bugs.all_bugs() if f"bug-{bug.name}-from-seeds" not in searched}
+    assert unsearched == bug_search.MISSED_BY_SEEDS.keys()
+    assert len(unsearched) == 5  # the manual says so
