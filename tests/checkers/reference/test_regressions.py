@@ -68,6 +68,17 @@ def test_an_empty_group_is_replaced_by_one_of_the_other_protocol_and_its_offsets
     assert steps_of(simulation, "coordinator_expire_offset")
 
 
+def test_a_coordinator_whose_clock_is_behind_counts_the_retention_from_its_loading():
+    def times_of_emptiness(simulation):
+        coordinator = simulation.cluster.active_coordinator("g")
+        hosted = coordinator and coordinator.groups.get("g")
+        return {"g": hosted.group.empty_ms} if hosted and hosted.group.is_empty else {}
+
+    simulation, changes = replay_watching("coordinator_clock_behind", times_of_emptiness)
+    assert any(new < old for old, new in changes)
+    assert steps_of(simulation, "coordinator_expire_offset")
+
+
 def test_retention_overtakes_a_processor_and_the_next_leader_still_has_its_inputs():
     def log_starts_of_leaders(simulation):
         leaders = {(one.id, one.state.leader) for one in simulation.cluster.partitions.values()}

@@ -231,6 +231,9 @@ class CoordinatorSteps:
     def commit(self, log: int, batch: EncodedBatch, hosted: Sequence[str]) -> None:
         """A batch is committed in the log of some groups."""
         header = batch.header
+        if header.leader_epoch != self.committed_epochs.get(log):
+            for name in hosted:
+                self.note_new_clock(name, header.max_timestamp)
         self.take_over(log, header.leader_epoch, hosted)
         before = self.logs.get(log, Groups())
         after = before.after(batch)
@@ -253,11 +256,29 @@ class CoordinatorSteps:
         is_replaced = topics is None and before.topics is None and is_classic != before.is_classic
         if topics == before.topics and not is_replaced:
             return
-        self.members[group_id] = Members(topics, LONG_AGO_MS if is_replaced else now_ms, is_classic)
+        if is_replaced:
+            self.backdate_emptiness(group_id, Members(None, LONG_AGO_MS, is_classic))
+            return
+        self.members[group_id] = Members(topics, now_ms, is_classic)
         for partition, journal in self.groups[group_id].journals.items():
-            if is_replaced:
-                journal.change_members(state.SUBSCRIBED, LONG_AGO_MS)  # only a change sets the time
             self.tell_members(journal, partition, self.members[group_id])
+
+    def note_new_clock(self, group_id: str, now_ms: int) -> None:
+        """A new coordinator has written its first batch, at a time of its own clock.
+
+        That clock may be behind. For example, the last member leaves at 650 ms, and the next coordinator finds the
+        group empty when its clock shows 450 ms. It may count the retention from 450 ms.
+        """
+        members = self.members.get(group_id)
+        if members is not None and members.topics is None and now_ms < members.since_ms:
+            self.backdate_emptiness(group_id, members._replace(since_ms=now_ms))
+
+    def backdate_emptiness(self, group_id: str, members: Members) -> None:
+        """An empty group counts as empty since an earlier time. In the spec, only a change of members sets that time."""
+        self.members[group_id] = members
+        for journal in self.groups[group_id].journals.values():
+            journal.change_members(state.SUBSCRIBED, members.since_ms)
+            journal.change_members(state.EMPTY, members.since_ms)
 
     @staticmethod
     def store_transaction(group: GroupJournals, before: Values, after: Values) -> None:
