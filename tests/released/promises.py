@@ -13,7 +13,7 @@ import runpy
 import shlex
 import shutil
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, redirect_stderr, redirect_stdout, suppress
 from importlib import metadata
 from io import StringIO
@@ -278,9 +278,10 @@ def check_run(run: dict[str, Any], runner: Runner) -> Results:
         yield f"{line}: {word}", None if word in words else "is no longer named"
 
 
-def check_runs(release: Path, folder: Path) -> Results:
-    """All command lines of a release, in a copy of its files in a new folder."""
+def check_runs(release: Path, folder: Path, is_wanted: Callable[[str], bool]) -> Results:
+    """The wanted command lines of a release, in a copy of its files in a new folder."""
     shutil.copytree(release / "files", folder)
     with closing(Runner(folder)) as runner:
         for run in json.loads((release / "runs.json").read_bytes()):
-            yield from check_run(run, runner)
+            if is_wanted(run["run"]):
+                yield from check_run(run, runner)

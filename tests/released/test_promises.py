@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import signal
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,15 @@ from logproof.specs.language.renamed_properties import PROPERTIES
 from tests.released.promises import HERE, Results, accepts_old_calls, check_commands, check_names, check_runs
 
 RELEASES = pytest.mark.parametrize("release", sorted(path.parent.name for path in HERE.glob("*/runs.json")))
+LONG_RUNS = {
+    "e05c63f": "logproof verify PART-1 --json",
+    "5818e63c": "logproof replay script-lost.json",
+    "53927d07": "logproof replay script-lost.json",
+}
+"""The beginnings of the command lines that only `pytest --long` has, since they fuzz or wait for long.
+
+CI has a short line for each: `verify --quick PART-1 --json`, and the same format in `script-clients.json`.
+"""
 
 
 def assert_kept(results: Results) -> None:
@@ -36,13 +46,31 @@ def test_commands_are_kept(release: str) -> None:
     assert_kept(check_commands(json.loads((HERE / release / "commands.json").read_bytes())))
 
 
+@pytest.fixture
+def interruptible():
+    """In a background job, the child processes would ignore Ctrl-C."""
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)
+    yield
+    signal.signal(signal.SIGINT, before)
+
+
+def is_long(release: str, line: str) -> bool:
+    return release in LONG_RUNS and line.startswith(LONG_RUNS[release])
+
+
 @RELEASES
-def test_programs_and_stored_files_still_work(release: str, tmp_path: Path, request: pytest.FixtureRequest) -> None:
-    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # in a background job, children would ignore it
-    request.addfinalizer(lambda: signal.signal(signal.SIGINT, before))
-    results = check_runs(HERE / release, tmp_path / "files")
+@pytest.mark.usefixtures("interruptible")
+def test_programs_and_stored_files_still_work(release: str, tmp_path: Path) -> None:
+    results = check_runs(HERE / release, tmp_path / "files", lambda line: not is_long(release, line))
     renamed = tuple(f" properties {name}" for name in PROPERTIES)  # commands take them, but list the new names
     assert_kept((promise, problem) for promise, problem in results if not promise.endswith(renamed))
+
+
+@pytest.mark.deep
+@pytest.mark.usefixtures("interruptible")
+def test_long_runs_still_work(tmp_path: Path) -> None:
+    for release in LONG_RUNS:  # they are one case, since the release suite takes only the first case of a deep test
+        assert_kept(check_runs(HERE / release, tmp_path / release, partial(is_long, release)))
 
 
 def test_a_break_would_be_seen() -> None:

@@ -55,6 +55,8 @@ def find_untimed_tests() -> list[str]:
 def record_times(tests: Sequence[str]) -> Iterator[str]:
     for test in FAILED_TEST.findall(run_pytest("--record-times", *tests)):
         yield f"{test} fails"
+    for test in FAILED_TEST.findall(run_pytest("--tier", "ci", "-k", "test_a_tier_keeps_its_budget")):
+        yield f"{test} fails with the new times; make a test faster, or move one to the long tests"
 
 
 PAGES = DerivedFiles(lambda: TESTS_OF_PAGES, find_outdated_pages, write_pages)
