@@ -19,14 +19,13 @@ from logproof.checkers.verify.bug_table import injectable_bugs
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck, simulated
 from logproof.checkers.verify.subjects import SUBJECTS
 
-NEED_ANOTHER_BUG: Final = frozenset({"truncation_below_high_watermark"})
-MISSED_BY_SEEDS: Final = bugs_with("missed_by_seeds")
-"""A search for one of these bugs would go through all seeds, which takes minutes. Only their saved runs are checked."""
+NOT_FOUND_FROM_SEEDS: Final = frozenset(bugs_with("missed_by_seeds") | bugs_with("needs_another_bug"))
+"""A search for one of these bugs would go through all seeds in vain, which takes minutes."""
 
 
 def search_for(bug: str) -> tuple[Subject, FailingRun] | None:
     """The first run that fails with a bug and passes without it, among the seeds that `--deep` gives its fuzzers."""
-    if bug in MISSED_BY_SEEDS:
+    if bug in NOT_FOUND_FROM_SEEDS:
         return None
     runs = [(name, seed) for name in injectable_bugs()[bug].fuzzers for seed in range(SUBJECTS[name].seeds.deep)]
     for name, seed in sorted(runs, key=turn_of):
@@ -48,7 +47,7 @@ def save_run_of(bug: str) -> Path | None:
     """Find and shrink a run of a bug, and save it in the cache. None if there is no such bug. Raises UserError."""
     if bug not in injectable_bugs():
         return None
-    found = None if bug in NEED_ANOTHER_BUG else search_for(bug)
+    found = search_for(bug)
     if found is None:
         raise UserError(f"{bug}: no seed shows this bug alone. {injectable_bugs()[bug].description}")
     path = cache_folder() / f"{bug}.json"
@@ -69,7 +68,7 @@ def find_from_seeds(bug: str) -> CheckOutcome:
 def checks() -> Iterator[GuaranteeCheck]:
     """A deep check for each bug with a saved run. The controls of the fuzzers are found from seeds in any budget."""
     for bug in all_bugs():
-        if bug.name in MISSED_BY_SEEDS:
+        if bug.name in NOT_FOUND_FROM_SEEDS:
             continue
         name = f"bug-{bug.name}-from-seeds"
         yield GuaranteeCheck(

@@ -96,7 +96,6 @@ class TransactionSwitches:
         kafka_lacks="run on 4.4.0: librdkafka fenced an idle Java producer, and aborted a transaction. The Java "
         "producer's own abort then gave it the new epoch. Its next commit succeeded without its record, committed "
         "librdkafka's open transaction, and fenced librdkafka",
-        missed_by_seeds="a fenced producer that ends its transaction right after its successor has ended one",
         transaction_version=2,
     )
     """An EndTxn of version 2 counts as a retry if its epoch is one lower, even if a successor has raised the epoch."""

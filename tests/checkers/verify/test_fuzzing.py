@@ -16,7 +16,7 @@ from logproof.checkers.results.violation import Property
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.search.table import Seeds
-from logproof.checkers.simulator.bugs import HARMLESS, PARTS
+from logproof.checkers.simulator.bugs import HARMLESS, PARTS, bugs_with
 from logproof.checkers.simulator.result import Result as Counts
 from logproof.checkers.verify import bug_search, catalogue, fuzzing
 from logproof.checkers.verify.check import Goals
@@ -220,5 +220,5 @@ def test_a_fuzzer_that_examines_more_than_its_entry_says_gives_no_verdict(monkey
 def test_a_bug_that_no_seed_shows_has_a_saved_run_in_place_of_a_search():
     searched = {check.name for check in bug_search.checks()}
     unsearched = {bug.name for bug in bugs.all_bugs() if f"bug-{bug.name}-from-seeds" not in searched}
-    assert unsearched == bug_search.MISSED_BY_SEEDS.keys()
-    assert len(unsearched) == 5  # the manual says so
+    assert unsearched == bugs_with("missed_by_seeds").keys()
+    assert len(unsearched) == 4  # the manual says so

@@ -274,7 +274,7 @@ class CoordinatorSteps:
             self.backdate_emptiness(group_id, members._replace(since_ms=now_ms))
 
     def backdate_emptiness(self, group_id: str, members: Members) -> None:
-        """An empty group counts as empty since an earlier time. In the spec, only a change of members sets that time."""
+        """Let an empty group be empty since an earlier time. In the spec, only a change of members sets it."""
         self.members[group_id] = members
         for journal in self.groups[group_id].journals.values():
             journal.change_members(state.SUBSCRIBED, members.since_ms)
