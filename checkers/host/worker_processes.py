@@ -232,7 +232,7 @@ def serve_tasks(connection: Connection) -> None:
     follow_the_parent()
     import_module(RECORDING)  # a process that is no copy has not done so yet
     gc.freeze()  # the garbage collector need not scan the imported modules, which stay anyway
-    gc.set_threshold(100_000)  # collect far less often than by default
+    gc.set_threshold(1_000_000)  # few objects live that long, so the collector seldom scans one twice
     while True:
         try:
             task = connection.recv()
