@@ -87,6 +87,7 @@ def test_a_guarantee_selects_its_tests_and_no_others(capsys, tmp_path, request):
     assert not any("durability" in line for line in selected)  # that is REP-10
 
 
+@pytest.mark.gate  # PART-1 is not of the core, so its checks would start workers of their own
 def test_a_selected_guarantee_ends_with_its_sentence_and_verdict(capsys, tmp_path, request):
     lines = run_pytest(capsys, tmp_path, str(request.path.with_name("test_partitioning.py")), "-k", "PART-1")[1]
     text = " ".join(" ".join(lines).split())
