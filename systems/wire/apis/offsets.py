@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from msgspec.structs import replace
+
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.partitions import set_of
 from logproof.model.protocol import (
@@ -99,12 +101,21 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
     wanted = set_of(requested.partition for requested in partitions if requested.partition is not None)
     member = call.registry.member(group.get("member_id"))
     epoch = group.get("member_epoch", NO_GENERATION)
-    require_stable = call.body.get("require_stable", False)
-    response = await call.send_request(OffsetFetchRequest(member, epoch, wanted, require_stable, group_id=group_id))
+    wants_all = group["topics"] is None
+    request = OffsetFetchRequest(member, epoch, wanted, call.body.get("require_stable", False), group_id=group_id)
+    response = await call.send_request(request)
+    if wants_all and response.error is Error.UNSTABLE_OFFSET_COMMIT:
+        # Kafka lists only the partitions with a committed offset, and none whose first offset is in a transaction.
+        unstable_too = await call.send_request(replace(request, require_stable=False))
+        if unstable_too.error:
+            response = unstable_too
+        else:
+            committed = {commit.partition for commit in unstable_too.offsets if commit.offset != NO_OFFSET}
+            partitions = [requested for requested in partitions if requested.partition in committed]
     # Before version 2, a response has errors only for its partitions.
     if response.error not in (ErrorCode.none, ErrorCode.unstable_offset_commit) and call.version >= 2:
         return {"group_id": group_id, "error_code": response.error}
-    offsets = fetched_offsets(call, partitions, response, wants_all=group["topics"] is None)
+    offsets = fetched_offsets(call, partitions, response, wants_all=wants_all)
     return {"group_id": group_id, "topics": by_topic(offsets)}
 
 

@@ -557,6 +557,20 @@ def offsets_in_a_transaction(c, case):
     return before, eventually(fetch, lambda it: not it[0])
 
 
+@scripts(stable=True, any=False)
+def all_offsets_during_a_transaction(c, case):
+    """Partition 0 has a committed offset, 1 has one in the transaction, 2 has both, and 3 has none."""
+    c.create(4)
+    assert [c.commit(index=0), c.commit(index=2)] == [0, 0]
+    consumer, producer = Consumer(c.common | {"group.id": c.name}), begin(c, ())
+    staged = [TopicPartition(c.name, index, 2) for index in (1, 2)]
+    producer.send_offsets_to_transaction(staged, consumer.consumer_group_metadata(), SECONDS)
+    (topic,) = c.to_group("OffsetFetch", 7, topics=None, require_stable=case)["topics"]
+    producer.abort_transaction(SECONDS)
+    consumer.close()
+    return sorted((it["partition_index"], it["error_code"], it["committed_offset"]) for it in topic["partitions"])
+
+
 @script
 def transaction_with_aiokafka(c):
     async def talk():
