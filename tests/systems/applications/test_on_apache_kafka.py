@@ -54,9 +54,9 @@ class Case:
         topics = [NewTopic(f"{self.prefix}-{word}", 1, replica_assignment=[[0, 1, 2]]) for word in ("in", "out")]
         for created in admin.create_topics(topics).values():
             created.result()
-        for value in VALUES:
+        for value in VALUES:  # one at a time: if a new leader refuses the first batch, later ones would overtake it
             producer.produce(f"{self.prefix}-in", value)
-        assert producer.flush(60) == 0
+            assert producer.flush(60) == 0
         self.observer = Consumer({"bootstrap.servers": self.servers, "group.id": f"{self.prefix}-workers"})
 
     def start(self):
