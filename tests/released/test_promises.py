@@ -32,7 +32,6 @@ def assert_kept(results: Results) -> None:
 
 
 @RELEASES
-@pytest.mark.usefixtures("old_modules")
 def test_names_are_kept(release: str) -> None:
     names = json.loads((HERE / release / "names.json").read_bytes())
     if release == "e05c63f":
