@@ -51,7 +51,6 @@ Isolation = Literal["read_committed", "read_uncommitted"]
 OffsetReset = Literal["earliest", "latest"]
 GroupProtocol = Literal["classic", "consumer"]
 """The values of `group.protocol`."""
-FORMER_FAULT_NAMES: Mapping[str, str] = {"cut_peers": "isolate", "cut_clients": "isolate_from_clients"}
 
 
 class Refused(Exception):
@@ -185,16 +184,6 @@ class Client(Sender, Protocol):
 
     def close(self) -> None:
         """Leave the group and release all resources. Never raises an error."""
-
-
-def current_fault_name(kind: str) -> str:
-    """Today's name of a kind of fault that a user or a system gives."""
-    return FORMER_FAULT_NAMES.get(kind, kind)
-
-
-def find_fault(kind: str, kinds: Sequence[str]) -> str | None:
-    """The name under which a system has a fault, which may be a former one. None if it lacks the fault."""
-    return next((own for own in kinds if current_fault_name(own) == current_fault_name(kind)), None)
 
 
 class System(Protocol):

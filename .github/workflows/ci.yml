@@ -8,8 +8,6 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
-        with:
-          fetch-depth: 0  # the tests compare with earlier releases
       - uses: actions/setup-python@v7
         with:
           python-version: "3.11"

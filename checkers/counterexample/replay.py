@@ -16,6 +16,7 @@ from logproof.checkers.counterexample.faults import FAULT_ERRORS, fault_of, mess
 from logproof.checkers.counterexample.file_format import Counterexample, changes, fields_of
 from logproof.checkers.counterexample.refinement import RefinementCheck
 from logproof.checkers.counterexample.validation import instance_of, violation_of
+from logproof.checkers.host.files.format_versions import fitting_today
 from logproof.checkers.results.verdict import Trace, UserError, Violated
 from logproof.specs.language import Eventually, Predicate, Record, Refinement, SpecError
 from logproof.specs.language.instance import Instance
@@ -45,12 +46,10 @@ Replay = Replayed | Stale
 
 
 def replay(counterexample: Counterexample) -> Replay:
-    """Replay a counterexample on its spec. Raises UserError if it does not fit the spec at all."""
-    instance = instance_of(counterexample)
-    try:
+    """Replay a counterexample on its spec. Raises DoesNotFit if the spec lacks one of its names or values."""
+    with fitting_today():
+        instance = instance_of(counterexample)
         violated = violation_of(counterexample, instance)
-    except SpecError as error:
-        raise UserError(str(error)) from error
     return replay_violation(instance, violated)
 
 

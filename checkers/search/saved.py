@@ -1,6 +1,6 @@
 """Saves the choices of a failing run of any subject, and reads them again.
 
-Version 1 had no `fuzzer_version`.
+Version 1 had no `fuzzer_version`. Version 2 did not say which logproof has written it.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.format_versions import WRITER, format_version, header
 from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.search.one_property import looking_for
 from logproof.checkers.search.scripts import Script, choices_from_script, script_of
@@ -20,19 +21,9 @@ from logproof.checkers.search.seeds import FailingRun
 from logproof.checkers.search.subject import Outcome, Subject
 
 FORMAT: Final = "logproof-choices"
-VERSION: Final = 2
-FIELDS_OF_VERSION_1: Final = (
-    "format",
-    "version",
-    "fuzzer",
-    "options",
-    "seed",
-    "property",
-    "violation",
-    "story",
-    "choices",
-)
-FIELDS: Final = *FIELDS_OF_VERSION_1, "fuzzer_version"
+VERSION: Final = 3
+COMMON_FIELDS: Final = "format", "version", "fuzzer", "options", "seed", "property", "violation", "story", "choices"
+FIELDS: Final = {1: COMMON_FIELDS, 2: (*COMMON_FIELDS, "fuzzer_version"), 3: (*COMMON_FIELDS, "fuzzer_version", WRITER)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,9 +68,7 @@ def save(fuzzer: Subject, failure: FailingRun, path: Path) -> None:
 
 def to_json(fuzzer: Subject, failure: FailingRun) -> str:
     """The text of the file. It has the story too, which stays readable when the fuzzer has changed."""
-    content = {
-        "format": FORMAT,
-        "version": VERSION,
+    content = header(FORMAT, VERSION) | {
         "fuzzer": fuzzer.name,
         "fuzzer_version": fuzzer.version(),
         "options": dict(fuzzer.options),
@@ -100,13 +89,8 @@ def has_choices(node: Node) -> bool:
 
 def read_choices(node: Node) -> SavedChoices:
     """Read a saved run. Raises UserError, which shows the place, the value, and what is right."""
-    version = node.mapping().get("version")
-    if version is not None and version.integer() > VERSION:
-        version.refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
-    is_version_1 = version is not None and version.value == 1
-    fields = node.fields(FIELDS_OF_VERSION_1 if is_version_1 else FIELDS)
+    fields = node.fields(FIELDS[format_version(node, VERSION)])
     fields["format"].require(FORMAT)
-    fields["version"].require(1 if is_version_1 else VERSION)
     script = {label: list(map(read_alternative, taken.items())) for label, taken in fields["choices"].mapping().items()}
     return SavedChoices(
         fuzzer=fields["fuzzer"],
@@ -114,7 +98,7 @@ def read_choices(node: Node) -> SavedChoices:
         broken=fields["property"].text(),
         script=script,
         story=tuple(line.text() for line in fields["story"].items()),
-        fuzzer_version="" if is_version_1 else fields["fuzzer_version"].text(),
+        fuzzer_version=fields["fuzzer_version"].text() if "fuzzer_version" in fields else "",
     )
 
 

@@ -147,18 +147,6 @@ def counterexample(spec: str, variant: str) -> Iterator[str]:
 
 
 def as_json(finding: BugReport) -> dict[str, Any]:
-    """What --json prints for a finding: its fields, and its parts under the keys that earlier releases had."""
-    shown_by = [] if finding.spec is None else [finding.spec]
-    sections = finding.sections
-    return {
-        **asdict(finding),
-        "story": sections["Steps"],
-        "affected": finding.affected,
-        "cause": sections["Cause"],
-        "mend": sections["Proposed change"],
-        "until_then": finding.advice,
-        "likelihood": sections["How likely it is"],
-        "known": f"{finding.novelty}. {sections.get('What is known', '')}".strip(),
-        "shown_by": shown_by,
-        "commands": [command_for(spec, variant) for spec, variant in shown_by],
-    }
+    """What --json prints for a finding: its fields, and the command that finds its counterexample in a spec."""
+    command = None if finding.spec is None else command_for(*finding.spec)
+    return {**asdict(finding), "affected": finding.affected, "advice": finding.advice, "command": command}

@@ -38,7 +38,7 @@ from logproof.cli.report import Report, emit, print_text
 from logproof.systems.brokers.existing_cluster import Cluster
 from logproof.systems.catalogue import SYSTEMS, find_system
 from logproof.systems.custom_system import EXAMPLE, SIMPLE, load_system, names_a_file, report_errors_in
-from logproof.systems.system import System, find_fault
+from logproof.systems.system import System
 from logproof.systems.workload.recipes import RECIPES, Recipe
 from logproof.systems.workload.record import HEALED, Duration, Recording, record
 from logproof.systems.workload.schedule import RecordingPlan, draw_plan, plan_lines
@@ -246,7 +246,7 @@ def _defaults_of(cluster: System, arguments: Namespace, requested: Mapping[str, 
 def _possible_fault(system: System, requested: Mapping[str, object]) -> object:
     """The fault of a recipe. Raises UserError if the system can't have it, unless no fault is to be caused."""
     kind = requested["fault_kinds"]
-    if find_fault(str(kind), system.faults) is not None:
+    if kind in system.faults:
         return kind
     if str(requested["faults"]) == "0":
         return ""

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import shlex
 from argparse import Namespace
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import replace
 from math import inf
 from pathlib import Path
 from typing import Final
@@ -33,15 +32,12 @@ from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.apache_kafka.classes.build import VERSION_PATTERN, find_build
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.classes.outcomes import Run
-from logproof.systems.apache_kafka.expected import knows_the_clients, read_expected
+from logproof.systems.apache_kafka.expected import read_expected
 from logproof.systems.apache_kafka.parts import (
-    CLIENTS,
-    KNOWN_CAUSES,
     ON_WHOLE_SERVERS,
     SCENES,
     SCENES_BESIDE_SERVERS,
     SERVERS,
-    SERVERS_WITHOUT_SCENES,
     Part,
     list_parts,
 )
@@ -52,9 +48,6 @@ from logproof.systems.apache_kafka.search import PREFIX, FailureKind, Search, su
 from logproof.systems.kafka_install import java
 
 OPTIONS_OF_OTHER_TARGETS: Final = "start bootstrap nodes in_memory patience command_config strict fresh jobs executor"
-CLIENTS_LEFT_OUT: Final = (
-    "clients: not run, since the expected failures name none of their findings. Add `early-auto-commit sometimes`"
-)
 
 
 def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
@@ -73,9 +66,7 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
 
     verdicts = KafkaVerdicts(build, command_of(arguments), ids, expected, is_verbose=bool(arguments.verbose))
     verdicts.is_whole = ids == set(GUARANTEES) and not arguments.part and arguments.effort != "quick"
-    if arguments.expected_failures and not arguments.part and not knows_the_clients(expected):
-        parts = without_clients(parts, verdicts)
-    parts = with_scenes(parts, arguments.effort, ids, expected if arguments.expected_failures else KNOWN_CAUSES)
+    parts = with_scenes(parts, arguments.effort, ids)
     searcher = Searcher(verdicts, arguments)
     for part in parts:
         searcher.search(part)
@@ -96,24 +87,10 @@ def select_parts(parts: dict[str, Part], names: Sequence[str], ids: frozenset[st
     raise UserError(f"--kafka does not examine {', '.join(sorted(ids))}; it examines {', '.join(examinable)}")
 
 
-def with_scenes(parts: list[Part], effort: str, ids: frozenset[str], expected: Collection[str]) -> list[Part]:
-    """The random runs of whole servers come with some runs of the scenes, unless those are named themselves.
-
-    A list of some findings may have been written for the seeds alone, so it keeps the runs that it was written for.
-    """
-    if not set(KNOWN_CAUSES).issubset(expected):
-        return [SERVERS_WITHOUT_SCENES if part is SERVERS else part for part in parts]
+def with_scenes(parts: list[Part], effort: str, ids: frozenset[str]) -> list[Part]:
+    """The random runs of whole servers come with some runs of the scenes, unless those are named themselves."""
     is_due = effort in SCENES_BESIDE_SERVERS.budgets and ids.intersection(SCENES.guarantees)
     return [*parts, SCENES_BESIDE_SERVERS] if is_due and SERVERS in parts and SCENES not in parts else parts
-
-
-def without_clients(parts: list[Part], verdicts: KafkaVerdicts) -> list[Part]:
-    """The parts of the servers, if there are any. The verdicts then say that the clients are left out."""
-    of_servers = [part for part in parts if part.name != CLIENTS.name]
-    if not of_servers or of_servers == parts:
-        return parts
-    verdicts.build = replace(verdicts.build, notes=(*verdicts.build.notes, CLIENTS_LEFT_OUT))
-    return of_servers
 
 
 class Searcher:

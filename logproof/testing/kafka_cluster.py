@@ -152,10 +152,6 @@ class KafkaCluster:
         """Cut a broker off from the other brokers. Clients still reach it, and it believes that it still leads."""
         self._run(self._control.cluster.cut_off, self._require_broker(broker))
 
-    def cut_off(self, broker: int) -> None:
-        """The former name of `isolate_broker`."""
-        self.isolate_broker(broker)
-
     def reconnect(self, broker: int) -> None:
         """End the isolation of a broker, and wait until the broker is in sync."""
         self._run(self._control.cluster.reconnect, self._require_broker(broker))
@@ -171,10 +167,6 @@ class KafkaCluster:
     def lose_next_response(self, api: str = "Produce") -> None:
         """Carry out the next request of a kind, but close its connection. Only fetches that return records count."""
         self._plan(api, [known.name for known in APIS.values()], LOSE_RESPONSE)
-
-    def lose_next_answer(self, api: str = "Produce") -> None:
-        """The former name of `lose_next_response`."""
-        self.lose_next_response(api)
 
     def refuse_next(self, api: str = "Produce", error: str | int = "NOT_ENOUGH_REPLICAS") -> None:
         """Respond to the next request of a kind with an error, by its name or its code, and do not carry it out."""

@@ -45,7 +45,6 @@ class Setting(NamedTuple):
     """What `setting` has declared."""
 
     default: Any
-    """Also the value in a saved run that is older than the setting. So it must keep the model's earlier behaviour."""
     name: str
     """As in Kafka's documentation. It is empty if only the model has the setting."""
     usual: Sequence[Any]

@@ -20,8 +20,7 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
-from logproof.systems.apache_kafka.clients.known_faults import FINDINGS_OF_CLIENTS
-from logproof.systems.apache_kafka.parts import CLIENTS, KNOWN_CAUSES
+from logproof.systems.apache_kafka.parts import KNOWN_CAUSES
 from logproof.systems.apache_kafka.search import NAMED_LATER, FailureKind
 
 BYTES_MAX: Final = 1 << 20
@@ -54,11 +53,6 @@ def entries_for_fault(fault: FailureKind) -> set[str]:
 
 def entry_for_part(name: str) -> str:
     return f"{name} not checked"
-
-
-def knows_the_clients(entries: Collection[str]) -> bool:
-    """Whether a file was written for the clients too. One that was not would fail for faults that it can't list."""
-    return not {*FINDINGS_OF_CLIENTS, entry_for_part(CLIENTS.name)}.isdisjoint(entries)
 
 
 def read_expected(path: Path, parts: Collection[str]) -> dict[str, Entry]:

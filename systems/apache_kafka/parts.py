@@ -135,7 +135,6 @@ SCENES: Final = Part(
 )  # fmt: skip
 SCENES_BESIDE_SERVERS: Final = replace(SCENES, budgets={"default": (2,), "deep": (ALL, 20)})
 """The part `servers` brings these runs with it, in place of further seeds."""
-SERVERS_WITHOUT_SCENES: Final = replace(SERVERS, runs={"quick": 7, "default": 35, "deep": 1_400})
 ON_WHOLE_SERVERS: Final = SERVERS.name, SCENARIOS.name, SCENES.name
 """These parts run only if they are named."""
 

@@ -19,7 +19,7 @@ from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client.client import connect
 from logproof.systems.kafka_client.library import Endpoint, leader_of, make_topics, wait_for_isr
 from logproof.systems.kafka_install import VERSION
-from logproof.systems.system import Client, ClientSettings, Topics, current_fault_name
+from logproof.systems.system import Client, ClientSettings, Topics
 
 NODES = (1, 2, 3)
 OPTIONS = ("-Xms256m", "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn")
@@ -113,7 +113,6 @@ class ApacheKafka:
 
     def inject(self, fault: str, key: str) -> str:
         """Kill, pause or isolate the node that leads a key."""
-        fault = current_fault_name(fault)
         leader = leader_of(self.endpoint, key)
         node = self._nodes.services[leader]
         if fault == "kill":

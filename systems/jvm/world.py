@@ -92,7 +92,7 @@ class World:
             "variable": ["COLUMNS=80"],  # without it, argparse4j starts a subprocess
             "calm_ms": [0],
         }
-        settings |= {name: [1] for name in ("varies_hashes", "shares_objects", "sees_all_writes")}
+        settings |= {name: [1] for name in ("shares_objects", "sees_all_writes")}
         self._add("start", host, encode_settings(settings).decode())
 
     def send(self, command: Command, name: str, value: object = "") -> None:

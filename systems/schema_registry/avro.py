@@ -22,7 +22,7 @@ SCHEMA_BYTES_MAX: Final = 1 << 20
 
 
 def fastavro() -> Any:
-    """The library, which an installation of an earlier release lacks. Raises UserError."""
+    """The library, which only the extra `wire` installs. Raises UserError."""
     try:
         import fastavro as library  # noqa: PLC0415
     except ImportError as error:

@@ -14,7 +14,7 @@ import numpy as np
 
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.nearest_names import hint_for
-from logproof.systems.system import Acks, Isolation, find_fault, format_key
+from logproof.systems.system import Acks, Isolation, format_key
 
 N = TypeVar("N", int, float)
 Draw = Callable[[np.random.Generator], object]
@@ -212,14 +212,12 @@ def _parse_fault_kinds(text: str, kinds: Sequence[str]) -> str:
         return ",".join(kinds)
     if not text:
         return text
-    names = []
     for kind in text.split(","):
-        if (name := find_fault(kind, kinds)) is None:
+        if kind not in kinds:
             raise UserError(
                 f"--set fault_kinds={text}: unknown kind {kind!r}; this system has {', '.join(kinds) or 'none'}"
             )
-        names.append(name)
-    return ",".join(names)
+    return text
 
 
 def format_workload(workload: Workload) -> str:

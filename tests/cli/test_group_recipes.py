@@ -48,29 +48,25 @@ def test_settings_have_the_names_of_apache_kafka() -> None:
 
 
 REFUSED = [
-    (("--recipe", "rebalance", "--set", "members=1"), "--set members=1: must be a number from 2 to 100"),
+    (("rebalance", "--recipe", "rebalance", "--set", "members=1"), "--set members=1: must be a number from 2 to 100"),
     (
-        ("--recipe", "rebalance", "--set", "acks=all"),
+        ("rebalance", "--recipe", "rebalance", "--set", "acks=all"),
         "--set acks=all: must be NAME=VALUE, with one of these names: group",
     ),
     (
-        ("--recipe", "rebalance", "--set", "group.protocol=new"),
+        ("rebalance", "--recipe", "rebalance", "--set", "group.protocol=new"),
         "--set group.protocol=new: choose from classic, consumer",
     ),
     (
-        ("--recipe", "rebalance", "--set", "session.timeout.ms=3000"),
+        ("rebalance", "--recipe", "rebalance", "--set", "session.timeout.ms=3000"),
         "must be longer than heartbeat.interval.ms, which is 3000 in eager groups",
     ),
-    (("--recipe", "rebalances"), "--recipe rebalances: did you mean rebalance?"),
-    (("--set", "members=3"), "--set members=3: must be NAME=VALUE, with one of these names: topics"),
-    (("--recipe", "protocols", "--html", "page.html"), "--html: the recipe `protocols` has no page"),
-    (
-        ("--recipe", "rebalance", "--save", "run.json"),
-        "--save: `logproof simulate rebalance` does not have this option",
-    ),
-    (("--recipe", "rebalances", "--seeds", "3"), "--recipe rebalances: did you mean rebalance?"),
-    (("--recipe", "rolling-restart"), "--recipe rolling-restart: did you mean rolling-restarts?"),
-    (("--recipe", "acks-1"), "--recipe acks-1: is for `logproof record`; see `logproof recipes acks-1`"),
+    (("cluster", "--recipe", "rebalances"), "--recipe rebalances: did you mean rebalance?"),
+    (("cluster", "--set", "members=3"), "--set members=3: must be NAME=VALUE, with one of these names: topics"),
+    (("rebalance", "--recipe", "protocols", "--html", "page.html"), "--html: the recipe `protocols` has no page"),
+    (("cluster", "--recipe", "rebalances", "--seeds", "3"), "--recipe rebalances: did you mean rebalance?"),
+    (("cluster", "--recipe", "rolling-restart"), "--recipe rolling-restart: did you mean rolling-restarts?"),
+    (("cluster", "--recipe", "acks-1"), "--recipe acks-1: is for `logproof record`; see `logproof recipes acks-1`"),
 ]
 
 
@@ -78,7 +74,7 @@ REFUSED = [
 def test_what_makes_no_sense_is_refused(
     options: tuple[str, ...], error: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert logproof("simulate", "cluster", *options) == (2, [])
+    assert logproof("simulate", *options) == (2, [])
     assert error in capsys.readouterr().err
 
 
@@ -99,16 +95,16 @@ def test_the_page_has_a_lane_for_each_partition(tmp_path: Path) -> None:
 def test_a_recorded_group_loses_nothing_unless_it_has_a_bug(tmp_path: Path) -> None:
     sizes = "--operations", 150, "--set", "session.timeout.ms=5000"
     for setting, code, verdict in (
-        ("members=3", 0, "holds"),
-        ("mutant=commit_of_prefetched_records", 1, "violated"),
+        ("--set=members=3", 0, "holds"),
+        ("--bug=commit_of_prefetched_records", 1, "violated"),
     ):
         file = tmp_path / "group.jsonl"
-        assert logproof("record", "cluster", "--out", file, *sizes, "--set", setting)[0] == 0
+        assert logproof("record", "cluster", "--out", file, *sizes, setting)[0] == 0
         found, lines = logproof("check", file)
         assert (code, True) == (found, any(verdict in line for line in lines[:3]))
 
 
 def test_a_recorded_group_has_no_bugs_of_other_clusters(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    options = "--set", "members=3", "--set", "mutant=stale_fetch_response"
+    options = "--set", "members=3", "--bug", "stale_fetch_response"
     assert logproof("record", "cluster", "--out", tmp_path / "group.jsonl", *options) == (2, [])
     assert "--bug stale_fetch_response: these runs can't have it" in capsys.readouterr().err

@@ -148,7 +148,6 @@ def test_the_help_of_simulate_has_its_subcommands_and_no_bugs(capsys):
     [
         ("leader-cut-off --acks 1", "lost"),
         ("lose-response --no-idempotence", "repeated"),
-        ("lost-answer --no-idempotence", "repeated"),
         ("refused-request --no-idempotence", "reordered"),
     ],
 )

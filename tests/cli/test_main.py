@@ -112,7 +112,8 @@ def test_a_counterexample_is_saved_and_replayed(tmp_path: Path) -> None:
     path.write_text(path.read_text().replace(BREAKS_STRONG_ISR, "fixed"))
     code, lines = logproof("replay", str(path))
     assert code == 2
-    assert lines[0].startswith(f"{path}: no longer applies: ")
+    assert lines[-1].startswith(f"{path}: no longer applies: ")
+    assert sum(line.startswith("  steps[") for line in lines) == BREAKS_DEPTH
 
 
 def test_what_is_only_checked_when_asked_for_is_named() -> None:
@@ -254,11 +255,6 @@ def test_an_error_in_a_custom_spec_is_reported_with_its_line(
         (("replication", "--set", "brokers=3"), "replication has no bound 'brokers'; it has replicas, log_size, "),
         (("replication", "--bug", "kip_1"), "--bug kip_1: did you mean kip_101"),
         (("replication", "--bug", "kip_101", "--bug", "kip_279"), "--bug kip_279: is a whole version of replication"),
-        (("replication", "--variant", "kip_1"), "replication has no variant 'kip_1'; it has fixed, truncate_to_high"),
-        (
-            ("replication", "--ablate", "all"),
-            "replication has no ablation 'all'; it has truncate_to_own_high_watermark",
-        ),
         (
             (*REPLICATION[1:], "--property", "safe"),
             "replication has no property 'safe'; it has strong_isr, weak_isr, ",

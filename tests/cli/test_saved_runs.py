@@ -85,7 +85,7 @@ def test_a_trace_is_checked_and_not_believed(saved: Path, tmp_path: Path) -> Non
         (("trace", "bounds", "log_size"), 10**9, "trace.bounds.log_size = 1000000000: must be from 1 to 4096"),
         (("trace", "subject"), "own.py:SPEC", "must be one of whole_replication, quorum"),
         (("trace", "steps", 0, "action"), "vote", "trace.steps[0].action = vote: "),
-        (("version",), 6, "version = 6: a newer logproof has written this file"),
+        (("version",), 7, "version = 7: a newer logproof has written this file"),
     ],
 )
 def test_damaged_evidence_is_refused(
@@ -94,7 +94,7 @@ def test_damaged_evidence_is_refused(
     run, other = json.loads(saved.read_bytes()), saved.with_name("damaged.json")
     set_at(*path, to=value)(run)
     other.write_text(json.dumps(run))
-    assert logproof("replay", other, "--evidence") == (2, [])
+    assert logproof("replay", other, "--evidence")[0] == 2
     assert message in capsys.readouterr().err
 
 
@@ -171,8 +171,19 @@ def test_a_damaged_file_is_refused(
     run, other = json.loads(saved.read_bytes()), tmp_path / "other"
     damage(run)
     other.write_text(json.dumps(run))
-    assert logproof("replay", other) == (2, [])
+    assert logproof("replay", other)[0] == 2
     assert message in capsys.readouterr().err
+
+
+def test_a_run_with_an_impossible_event_is_shown_whole(saved, tmp_path, capsys):
+    run, other = json.loads(saved.read_bytes()), tmp_path / "other"
+    run["events"].insert(1, {"event": "take_response", "partition": 0, "broker": 0, "at": 0})
+    other.write_text(json.dumps(run))
+    code, lines = logproof("replay", other)
+    assert code == 2
+    assert "events[1] = " in capsys.readouterr().err
+    assert [json.loads(line.partition(": ")[2]) for line in lines if line.startswith("  events[")] == run["events"]
+    assert sum(line.startswith("    steps[") for line in lines) == len(run["trace"]["steps"])
 
 
 def test_two_workers_print_the_same_as_one() -> None:

@@ -35,15 +35,8 @@ def test_the_kinds_of_faults_are_told_with_their_sizes() -> None:
 @pytest.mark.parametrize(
     ("command", "error"),
     [
-        ("group --seeds 3", "group: did you mean groups?"),
-        ("controllers --recipe none", "--recipe: `logproof simulate controllers` does not have this option"),
-        ("cluster --ablate stale_fetch_response", "--ablate: `logproof simulate cluster` does not have this option"),
         ("groups --set members=4", "--set members=4: must be NAME=VALUE, with one of these names: topics, "),
         ("cluster --set topics=0", "--set topics=0: must be a number from 1 to 20"),
-        (
-            "consumer_group --seeds 3 --mutant revocation_forgotten",
-            "--seeds: `logproof simulate spec` does not have this option",
-        ),
     ],
 )
 def test_an_option_without_an_effect_is_refused(command: str, error: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -134,17 +134,13 @@ def test_only_what_has_occurred_is_suggested_and_one_more_line_accepts_the_other
 
 
 @pytest.mark.usefixtures("bugs")
-def test_a_file_for_the_servers_does_not_start_the_clients(monkeypatch):
+def test_a_file_of_expected_failures_switches_no_part_off(monkeypatch):
     def start_clients(_build):
         raise DriverError("they have started")
 
     all_parts = verify_kafka.list_parts(None) | {"clients": replace(parts.CLIENTS, start=start_clients)}
     monkeypatch.setattr(verify_kafka, "list_parts", lambda _: all_parts)
-    code, text = with_expected(FINDING)
-    assert (code, "clients: not run" in text) == (0, True)
-    assert "they have started" in with_expected(f"{FINDING}\nearly-auto-commit sometimes")[1]
-    assert "they have started" in with_expected(FINDING, "--part", "clients")[1]
-    assert "they have started" in with_expected(FINDING, "OFF-2")[1]
+    assert "they have started" in with_expected(FINDING)[1]
 
 
 def test_an_expected_failure_passes_until_it_is_gone(bugs):

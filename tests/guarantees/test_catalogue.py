@@ -97,7 +97,7 @@ def test_a_selected_guarantee_ends_with_its_sentence_and_verdict(capsys, tmp_pat
 
 
 def test_a_known_bug_fails_with_its_story_and_the_command_that_replays_it(capsys, tmp_path, request):
-    code, lines = run_pytest(capsys, tmp_path, str(request.path.with_name("test_transactions.py")), "--mutant", "T12")
+    code, lines = run_pytest(capsys, tmp_path, str(request.path.with_name("test_transactions.py")), "--bug", "T12")
     assert code == pytest.ExitCode.TESTS_FAILED
     assert any("end_fetch(end=1)" in line for line in lines)
     assert any("FAILED: TXN-3" in line for line in lines)

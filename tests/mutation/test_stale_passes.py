@@ -42,11 +42,16 @@ TRIES_FOR_A_CATCH = 15
 
 @pytest.fixture(scope="module")
 def checks():
-    """The checks of the first command, each with a result in the cache."""
+    """The checks of the first command, each with a result in the cache.
+
+    Only the workers of `verify` record functions. A result from another process depends on whole files, so it goes.
+    """
+    selected, _ = select_checks(["core"], "quick")
+    results = KeptResults(results_folder())
+    results.forget(*(check.name for check in selected if not results.used_functions(check.name)))
     command = [sys.executable, "-m", "logproof.cli.program", "verify", "core", "--quick"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
     assert done.returncode == 0, done.stdout
-    selected, _ = select_checks(["core"], "quick")
     return {check.name: check for check in selected}
 
 

@@ -14,6 +14,7 @@ import shutil
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import closing
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from pkgutil import resolve_name
@@ -22,30 +23,24 @@ from typing import Any
 
 from tests.released import promises
 
-MODULES = ("logproof", "logproof.specs.language")
+MODULES = ("logproof", "logproof.specs.language", "logproof.simulator")
 DOCUMENTED = {
-    "logproof.model.log.records.batch": "Batch encode records",
-    "logproof.model.log.records.record": "Record",
-    "logproof.model.log.config": "LogConfig",
-    "logproof.model.log.disk.file_disk": "FileDisk",
-    "logproof.model.log.partition_log": "PartitionLog",
+    "logproof": "KafkaCluster KafkaContainer __version__",
     "logproof.model.group.coordinator.encoding.messages": "decode_record",
-    "logproof.systems.system": (
-        "Client ClientSettings OutcomeUnknown Rebalance Record Refused SendResult System Topics"
-    ),
-    "logproof.api": "check_history explore replay",
-    "logproof.testing.kafka_cluster": (
-        "KafkaCluster.create_topic KafkaCluster.write KafkaCluster.read KafkaCluster.committed KafkaCluster.leader "
-        "KafkaCluster.kill_broker KafkaCluster.restart_broker KafkaCluster.cut_off KafkaCluster.reconnect "
-        "KafkaCluster.move_leader KafkaCluster.rebalance KafkaCluster.lose_next_answer KafkaCluster.refuse_next"
-    ),
+    "logproof.specs.language.views": "GroupView LoggedRecord LogsView MemberShare ReplicaLog",
+    "logproof.systems.system": "Client ClientSettings OutcomeUnknown Record Refused SendResult Topics",
+    "logproof.testing.crashing_disk": "CrashingDisk",
+    "logproof.testing.nodes.fixture": "Nodes",
+    "logproof.testing.recorded_trace": "RecordedTrace",
+    "logproof.testing.strategies": "given_faults possible_faults run_under_faults",
 }
-"""What `docs/` and the changelog import or name. Tests in `files/` use the other fixtures of pytest."""
+"""What the manual imports or names outside of `MODULES`. Tests in `files/` use the other fixtures of pytest."""
 OPAQUE = {"Ablation", "BagOf", "Bound", "Expression", "Items", "SeqOf"}
 """Classes that specs name only as types. Their members are no promise."""
 MADE_BY_LOGPROOF = OPAQUE | {
-    "CheckResult", "ClientSettings", "Exploration", "Holds", "PartitionLog", "RecordedHistory", "Replayed", "Stale",
-    "Topics", "Unknown", "Violated",
+    "CheckResult", "ClientSettings", "CrashingDisk", "Exploration", "Holds", "Messages", "Nodes", "RecordedHistory",
+    "RecordedTrace", "Replayed", "ScriptedCluster", "Stale", "Topics", "TraceResult", "Unknown", "Violated",
+    "Violation",
 }  # fmt: skip
 """Classes whose constructors users don't call, so that a new field is an addition."""
 
@@ -62,6 +57,18 @@ def all_names() -> Iterator[str]:
             seen.add(found)
             own = {m for base in found.__mro__ if base.__module__.startswith("logproof") for m in vars(base)}
             yield from (f"{name}.{m}" for m in sorted(own | promises.fields_of(found)) if not m.startswith("_"))
+
+
+def is_in_the_manual(name: str) -> bool:
+    """Whether the README or a page for users has the last part of a name as a word."""
+    return re.split("[:.]", name)[-1] in words_of_the_manual()
+
+
+@cache
+def words_of_the_manual() -> set[str]:
+    root = promises.HERE.parents[1]
+    pages = [root / "README.md", *(page for page in root.glob("docs/**/*.md") if "internals" not in page.parts)]
+    return {word for page in pages for word in re.findall(r"\w+", page.read_text(encoding="utf-8"))}
 
 
 def all_commands(command: str = "logproof") -> Iterator[tuple[str, object]]:
@@ -97,7 +104,8 @@ def write(path: Path, brackets: str, lines: Iterable[str]) -> None:
 def main(release: Path) -> None:
     """Write the three lists."""
     with TemporaryDirectory() as home:
-        names = {n: None if n.partition(":")[2] in MADE_BY_LOGPROOF else promises.describe_name(n) for n in all_names()}
+        shown = filter(is_in_the_manual, all_names())
+        names = {n: None if n.partition(":")[2] in MADE_BY_LOGPROOF else promises.describe_name(n) for n in shown}
         write(release / "names.json", "{}", (f'"{name}": {json.dumps(words)}' for name, words in names.items()))
         write(release / "commands.json", "{}", (f'"{name}": {json.dumps(flags)}' for name, flags in all_commands()))
         runs = json.loads((release / "runs.json").read_bytes())

@@ -1,4 +1,4 @@
-"""What each release offered and stored still works."""
+"""What the manual of the latest release shows still works, and what each release has stored still opens."""
 
 from __future__ import annotations
 
@@ -9,18 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from logproof.specs.language.renamed_properties import PROPERTIES
 from tests.released.promises import HERE, Results, accepts_old_calls, check_commands, check_names, check_runs
 
 RELEASES = pytest.mark.parametrize("release", sorted(path.parent.name for path in HERE.glob("*/runs.json")))
+(LATEST,) = (path.parent for path in HERE.glob("*/names.json"))
 LONG_RUNS = {
-    "e05c63f": "logproof verify PART-1 --json",
     "5818e63c": "logproof replay script-lost.json",
     "53927d07": "logproof replay script-lost.json",
 }
-"""The beginnings of the command lines that only `pytest --long` has, since they fuzz or wait for long.
+"""The beginnings of the command lines that only `pytest --long` has, since they wait for long.
 
-CI has a short line for each: `verify --quick PART-1 --json`, and the same format in `script-clients.json`.
+CI has the same format in `script-clients.json`.
 """
 
 
@@ -31,18 +30,12 @@ def assert_kept(results: Results) -> None:
     assert broken == [], "\n".join(broken)
 
 
-@RELEASES
-def test_names_are_kept(release: str) -> None:
-    names = json.loads((HERE / release / "names.json").read_bytes())
-    if release == "e05c63f":
-        del names["specs.language:Spec"]  # no signature shows both orders of its arguments; `mail.py` has the old one
-        del names["systems.service:Service.last_words"]  # only objects have it
-    assert_kept(check_names(names))
+def test_names_are_kept() -> None:
+    assert_kept(check_names(json.loads((LATEST / "names.json").read_bytes())))
 
 
-@RELEASES
-def test_commands_are_kept(release: str) -> None:
-    assert_kept(check_commands(json.loads((HERE / release / "commands.json").read_bytes())))
+def test_commands_are_kept() -> None:
+    assert_kept(check_commands(json.loads((LATEST / "commands.json").read_bytes())))
 
 
 @pytest.fixture
@@ -60,9 +53,7 @@ def is_long(release: str, line: str) -> bool:
 @RELEASES
 @pytest.mark.usefixtures("interruptible")
 def test_programs_and_stored_files_still_work(release: str, tmp_path: Path) -> None:
-    results = check_runs(HERE / release, tmp_path / "files", lambda line: not is_long(release, line))
-    renamed = tuple(f" properties {name}" for name in PROPERTIES)  # commands take them, but list the new names
-    assert_kept((promise, problem) for promise, problem in results if not promise.endswith(renamed))
+    assert_kept(check_runs(HERE / release, tmp_path / "files", lambda line: not is_long(release, line)))
 
 
 @pytest.mark.deep

@@ -9,11 +9,11 @@ import pytest
 
 import logproof
 from logproof.checkers.counterexample.file_format import from_violation, load, save
+from logproof.checkers.counterexample.spec_changes import RENAMED_PROPERTIES as PROPERTIES
 from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.results.verdict import Trace, UserError, Violated
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import at
-from logproof.specs.language.renamed_properties import PROPERTIES
 
 CHECKPOINTS = sorted((Path(__file__).parent / "checkpoints").glob("*.npz"))
 

@@ -176,4 +176,4 @@ def test_a_rebalance_without_members_does_nothing_and_only_an_unknown_group_is_w
 
 def test_the_former_name_of_a_lost_response_works():
     with pytest.warns(UserWarning, match="no Produce came"), KafkaCluster() as cluster:
-        cluster.lose_next_answer("Produce")
+        cluster.lose_next_response("Produce")

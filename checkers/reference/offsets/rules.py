@@ -128,6 +128,7 @@ READERS_SKIP_NO_REPLACED_RECORD = Property(
     "no_record_is_skipped",
     "a reader gets the records that have replaced lost ones",
     "clients",
+    control="position_not_validated",
     reason=reasons.HARM,
 )
 READERS_SKIP_NO_RECORD = Property(
@@ -136,7 +137,6 @@ READERS_SKIP_NO_RECORD = Property(
     "a reader gets each record that its topic must keep",
     "clients",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
-    control="position_not_validated",
     reason=reasons.HARM,
 )
 POSITIONS_KNOW_THEIR_LEADER = Property(

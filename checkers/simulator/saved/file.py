@@ -7,19 +7,19 @@ cluster. docs/internals/reference-cluster.md lists the fields. An error names th
 Version 1 had the format name of counterexamples, and neither `cluster_version`, nor `origin`, nor evidence. Its runs,
 and all of cluster version 1, are translated (`first_cluster`). Version 2 had no `violation`, and no events that settle.
 Version 3 had no `checks`, and no requests of an outside client. Version 4 had only numbers as the keys of
-applications.
+applications. Version 5 did not say which logproof has written it.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Final, NamedTuple, get_args
 
 from logproof.checkers.counterexample import file_format
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.format_versions import WRITER, fitting_today, format_version, header
 from logproof.checkers.host.files.json_input import Node, read_json
 from logproof.checkers.results.violation import CheckKind
 from logproof.checkers.simulator.bugs import KNOWN_RUNS, OF_FUZZERS
@@ -34,7 +34,7 @@ from logproof.checkers.simulator.scenario import ALL_CHECKS, BROKER_CHECKS, Scen
 from logproof.checkers.simulator.simulation import Simulation
 
 FORMAT: Final = "logproof-run"
-VERSION: Final = 5
+VERSION: Final = 6
 CLUSTER_VERSION: Final = 2
 """Raise it when saved settings or events would mean something else. Files of version 1 are of cluster version 1."""
 KIND: Final = "cluster"
@@ -46,6 +46,7 @@ FIELDS: Final = {
     3: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation"),
     4: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation", "checks"),
     5: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation", "checks"),
+    6: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation", "checks", WRITER),
 }
 """The fields that a file of each version must have."""
 
@@ -78,8 +79,9 @@ class SavedRun(NamedTuple):
     cluster_version: int
     fields: dict[str, Node]
 
+    @fitting_today()
     def read_plan(self, *, requires_all_steps: bool = True) -> Plan:
-        """The run, if its cluster version is the current one or the first. Raises UserError like `read_run`."""
+        """The run, if its cluster version is the current one or the first. Raises DoesNotFit."""
         fields = self.fields
         settings = self.fields["settings"]
         if self.cluster_version == 1:
@@ -140,9 +142,7 @@ def save(failure: Failure, path: Path, origin: Origin | None = None) -> None:
 def to_json(failure: Failure, origin: Origin | None = None) -> str:
     """The text of the file."""
     violation = failure.explain()
-    content = {
-        "format": FORMAT,
-        "version": VERSION,
+    content = header(FORMAT, VERSION) | {
         "kind": KIND,
         "verdict": "violated",
         "judge": violation.check,
@@ -176,12 +176,11 @@ def lay_out(value: object, indent: str = "") -> str:
 
 def read_run(node: Node) -> SavedRun:
     """A file of any version. Raises UserError, which shows the place, the value, and what is right."""
-    version = version_of(node.mapping())
+    version = format_version(node, VERSION)
     is_version_1 = version == 1
     optional_fields = ("missing",) if is_version_1 else ("missing", "clients")
     fields = node.fields(FIELDS[version], optional_fields)
     fields["format"].require(file_format.FORMAT if is_version_1 else FORMAT)
-    fields["version"].require(version)
     fields["kind"].require(KIND)
     fields["verdict"].require("violated")
     if fields["judge"].value not in CHECKER_KINDS:
@@ -198,17 +197,6 @@ def read_run(node: Node) -> SavedRun:
     missing = tuple(number.integer() for number in fields["missing"].items()) if "missing" in fields else ()
     origin = None if is_version_1 else read_origin(fields["origin"])
     return SavedRun(fields["judge"].text(), broken, missing, origin, cluster_version, fields)
-
-
-def version_of(fields: Mapping[str, Node]) -> int:
-    """The version whose fields a file must have. Raises UserError if a newer logproof has written it."""
-    if "version" in fields and fields["version"].integer() > VERSION:
-        fields["version"].refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
-    if "format" in fields and fields["format"].value == file_format.FORMAT:
-        return 1
-    if "version" in fields and fields["version"].value in (2, 3, 4):
-        return fields["version"].integer()
-    return VERSION
 
 
 def read_origin(node: Node) -> Origin | None:

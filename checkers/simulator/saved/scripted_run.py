@@ -3,16 +3,18 @@
 The file has the settings and all events, as that of a failing random run has, and the calls of the test. It has no
 verdict: the assertions are in the test, and a replay lets the specs judge the events anew.
 
-Version 1 had no `test`.
+Version 1 had no `test`. Version 2 did not say which logproof has written it.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import asdict
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.format_versions import WRITER, fitting_today, format_version, header
 from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.simulator.plan import Plan, Replay
 from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_step, step_as_json
@@ -23,9 +25,9 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story.last_changes import Moment
 
 FORMAT: Final = "logproof-scripted-run"
-VERSION: Final = 2
-FIELDS_OF_VERSION_1: Final = "format", "version", "cluster_version", "failure", "settings", "calls", "events"
-FIELDS: Final = *FIELDS_OF_VERSION_1, "test"
+VERSION: Final = 3
+COMMON_FIELDS: Final = "format", "version", "cluster_version", "failure", "settings", "calls", "events"
+FIELDS: Final = {1: COMMON_FIELDS, 2: (*COMMON_FIELDS, "test"), 3: (*COMMON_FIELDS, "test", WRITER)}
 CALL_FIELDS: Final = "events_before", "at", "text"
 
 
@@ -42,9 +44,7 @@ class ScriptedRun(NamedTuple):
 
 def save_scripted_run(run: ScriptedRun, path: Path) -> None:
     """Write the file completely or not at all. Raises UserError if it can't be written."""
-    content = {
-        "format": FORMAT,
-        "version": VERSION,
+    content = header(FORMAT, VERSION) | {
         "cluster_version": CLUSTER_VERSION,
         "test": run.test,
         "failure": run.failure,
@@ -57,12 +57,17 @@ def save_scripted_run(run: ScriptedRun, path: Path) -> None:
 
 def read_scripted_run(node: Node) -> ScriptedRun:
     """Raises UserError, which names the first wrong place, such as an event that is not possible."""
-    version = node.mapping().get("version")
-    if version is not None and version.integer() > VERSION:
-        version.refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
-    is_version_1 = version is not None and version.value == 1
-    fields = node.fields(FIELDS_OF_VERSION_1 if is_version_1 else FIELDS, ())
-    fields["version"].require(1 if is_version_1 else VERSION)
+    fields = node.fields(FIELDS[format_version(node, VERSION)])
+    failure, test = (
+        read_words(fields[name]) if name in fields and fields[name].value is not None else None
+        for name in ("failure", "test")
+    )
+    calls = tuple(map(read_call, fields["calls"].items()))
+    return ScriptedRun(read_plan(fields, has_failed=failure is not None), calls, failure, test)
+
+
+@fitting_today()
+def read_plan(fields: Mapping[str, Node], *, has_failed: bool) -> Plan:
     fields["cluster_version"].require(CLUSTER_VERSION)
     system = read_system(fields["settings"])
     event_nodes = fields["events"].items()
@@ -71,11 +76,9 @@ def read_scripted_run(node: Node) -> ScriptedRun:
     for event_node, step in zip(event_nodes, steps, strict=True):
         if not replay.take(step):
             event_node.refuse(IMPOSSIBLE)
-    failure = None if fields["failure"].value is None else read_words(fields["failure"])
-    if failure is None and replay.run.scheduler.error is not None:  # only a failed run can end in an exception
+    if not has_failed and replay.run.scheduler.error is not None:  # only a failed run can end in an exception
         event_nodes[-1].refuse(IMPOSSIBLE)
-    test = None if is_version_1 or fields["test"].value is None else read_words(fields["test"])
-    return ScriptedRun(Plan(system, steps), tuple(map(read_call, fields["calls"].items())), failure, test)
+    return Plan(system, steps)
 
 
 def read_call(node: Node) -> Moment:

@@ -73,15 +73,6 @@ POSITIVE: Final = frozenset({
     "min_insync_replicas",
 })  # fmt: skip
 """With 0, a timer would end again and again within one moment, or nothing could ever happen."""
-MAY_BE_NEGATIVE: Final = frozenset({
-    "broker.replica_fetch_backoff_ms", "broker.replica_fetch_wait_max_ms", "broker.repair_ms", "producer.batch_size",
-    "producer.linger_ms", "producer.max_block_ms", "producer.max_in_flight_requests", "producer.retries",
-    "producer.retry_backoff_ms", "producer.retry_backoff_max_ms", "producer.metadata_max_age_ms",
-    "group.auto_commit_interval_ms", "group.offsets_check_interval_ms", "group.request_timeout_ms",
-    "group.retry_backoff_ms", "group.group_initial_rebalance_delay_ms", "group.offsets_retention_ms",
-    "group.offsets_retention_check_interval_ms",
-})  # fmt: skip
-"""The settings for which release 0.9 took 0 and less, by their argument and the model's own name."""
 
 
 class Order(NamedTuple):
@@ -91,13 +82,15 @@ class Order(NamedTuple):
     shorter: str
     longer: str
     ratio: int
+    is_demanded: bool = False
+    """Whether Kafka refuses another order."""
 
 
 ORDERS: Final = (
-    Order("group", "heartbeat_interval_ms", "session_timeout_ms", 9),
+    Order("group", "heartbeat_interval_ms", "session_timeout_ms", 9, is_demanded=True),
     Order("group", "processing_ms", "max_poll_interval_ms", 10),
     Order("broker", "broker_heartbeat_interval_ms", "broker_session_timeout_ms", 4),
-    Order("broker", "replica_fetch_wait_max_ms", "replica_lag_time_max_ms", 4),
+    Order("broker", "replica_fetch_wait_max_ms", "replica_lag_time_max_ms", 4, is_demanded=True),
 )
 
 
@@ -111,8 +104,7 @@ def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] |
             part, field = find_field(argument, name)
             if part == "group" and not system.cluster.groups:
                 raise ValueError(f"{argument}_settings needs a group for {name}; add members=1")
-            least = None if f"{argument}.{name}" in MAY_BE_NEGATIVE else int(field in POSITIVE)
-            changes[part][field] = checked(label, KINDS[part], field, from_kafka(label, name, value), least)
+            changes[part][field] = checked(label, KINDS[part], field, from_kafka(label, name, value))
             if (argument, name) == (part, field):
                 literal.add((part, field))
     cluster = system.cluster
@@ -128,12 +120,9 @@ def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] |
 
 
 def is_kept(order: Order, given: Collection[str], literal: Collection[tuple[str, str]]) -> bool:
-    """Times under the model's own names stay as they are given, so that a test can have a member that is too slow.
-
-    The exception is a member's heartbeat that is given alone, since no group forms if its session is shorter.
-    """
+    """Where Kafka allows it, times under the model's own names stay as given, so that a member can be too slow."""
     named = [field for field in (order.shorter, order.longer) if field in given]
-    return named == ["heartbeat_interval_ms"] or any((order.part, field) not in literal for field in named)
+    return any(order.is_demanded or (order.part, field) not in literal for field in named)
 
 
 def is_of_users(topic: Topic, cluster: BrokerSettings) -> bool:
@@ -169,7 +158,7 @@ def from_kafka(label: str, name: str, value: object) -> object:
     return None if spelled in ("retention_ms", "log_retention_ms") and value == -1 else value
 
 
-def checked(label: str, kind: type, field: str, value: object, least: int | None) -> object:
+def checked(label: str, kind: type, field: str, value: object) -> object:
     """A list counts as a tuple, and 0 and 1 as truth values. Raises ValueError for any other type."""
     hint = dict(hints_of(kind))[field]
     if isinstance(value, list):
@@ -178,7 +167,8 @@ def checked(label: str, kind: type, field: str, value: object, least: int | None
         return bool(value)
     if not fits(value, hint) or isinstance(value, bool):
         raise ValueError(f"{label}: must be {'True or False' if hint is bool else describe(hint)}")
-    if isinstance(value, int) and least is not None and value < least and field not in ("acks", "seed"):
+    least = int(field in POSITIVE)
+    if isinstance(value, int) and value < least and field not in ("acks", "seed"):
         raise ValueError(f"{label}: must be at least {least}")
     return value
 
@@ -202,7 +192,7 @@ def changed(settings: Any, part: str, changes: Mapping[str, Mapping[str, Any]], 
 
 def keep_order(order: Order, values: dict[str, Any], given: Mapping[str, object]) -> None:
     """Kafka's heartbeat of 5 s does not fit into the short session of `cluster_with`, so that session becomes 45 s."""
-    _, shorter, longer, ratio = order
+    shorter, longer, ratio = order.shorter, order.longer, order.ratio
     if values[shorter] is None or values[shorter] < values[longer]:
         return
     if longer not in given:
@@ -215,7 +205,7 @@ def keep_order(order: Order, values: dict[str, Any], given: Mapping[str, object]
 
 def follow_producer_defaults(values: dict[str, Any], given: Mapping[str, object]) -> None:
     """As in Kafka, idempotence and the timeout of a delivery yield to other settings, unless they are set as well."""
-    if "enable_idempotence" not in given and values["acks"] != ACKS_ALL:
+    if "enable_idempotence" not in given and (values["acks"] != ACKS_ALL or values["retries"] == 0):
         values["enable_idempotence"] = False
     if "delivery_timeout_ms" not in given:
         values["delivery_timeout_ms"] = TIME_FOR_A_REQUEST.nearest(SimpleNamespace(**values))

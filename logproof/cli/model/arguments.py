@@ -95,18 +95,9 @@ def add_compression(parser: ArgumentParser) -> None:
     parser.add_argument("--speed", action="store_true", help="also measure how fast this machine encodes batches")
 
 
-FORMER_FAILURE_NAMES = {"lost-answer": "lose-response"}
-
-
-def failure_name(text: str) -> str:
-    """The name of a failure, also from its former spelling."""
-    return FORMER_FAILURE_NAMES.get(text, text)
-
-
 def add_failure(parser: ArgumentParser) -> None:
     """The failure, and the settings of the topic and of its producer."""
-    names = (*FAILURES, *FORMER_FAILURE_NAMES)
-    parser.add_argument("name", type=failure_name, choices=names, metavar="FAILURE", help=", ".join(FAILURES))
+    parser.add_argument("name", choices=FAILURES, metavar="FAILURE", help=", ".join(FAILURES))
     parser.add_argument("--replicas", type=count, default=3, metavar="N", help="replication factor (3)")
     parser.add_argument("--min-isr", type=count, default=2, metavar="N", help="min.insync.replicas (2)")
     parser.add_argument(

@@ -19,7 +19,6 @@ from logproof.specs.language import NONE, Bool, action, contains, insert, is_sub
 from logproof.specs.rebalancing.consumer_group_offsets import ablations, epochs, joining, state
 from logproof.specs.rebalancing.consumer_group_offsets.state import (
     BALANCED,
-    COMMITS,
     DELAYS,
     MAX_DISTURBANCES,
     MEMBER,
@@ -372,10 +371,9 @@ def note_epoch(s: State, member: int, partition: int, is_new: bool) -> None:
 
 def delay_commits(s: State, partition: int) -> None:
     """Mark the commits in flight for a partition as late, because it has just been given to a member."""
-    if COMMITS:
-        for m in range(MEMBERS):
-            if s.commits[m].partition == partition:
-                s.commits[m].is_late = True
+    for m in range(MEMBERS):
+        if s.commits[m].partition == partition:
+            s.commits[m].is_late = True
 
 
 # ---------------------------------------------------------------------------------------------------- committed offsets

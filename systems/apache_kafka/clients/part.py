@@ -73,7 +73,6 @@ class Clients:
     def play(self, plan: ClientsPlan) -> tuple[Record, list[TraceLine]]:
         """The record of a run before its checks, and all its steps."""
         record = Record(plan, self.release)
-        self._launcher.follows_old_rules = not plan.varies_hashes
         runtime = VirtualTime(self._launcher, plan.timing)
         try:
             runtime.run(ClientsRun(runtime, self._command, record).play())

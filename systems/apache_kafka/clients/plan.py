@@ -91,8 +91,6 @@ class ClientsPlan:
     transaction_version: int
     timing: int
     """The seed of latencies, schedules, the faults of messages, and the calls that the programs make."""
-    varies_hashes: bool = False
-    """If not, all identity hashes are equal, as in the runs that release 0.8 has saved."""
 
     @property
     def has_group(self) -> bool:
@@ -175,7 +173,6 @@ def draw_program_and_faults(choices: Choices, release: tuple[int, ...], family: 
         fault_once_in=choices.pick((100, 20, 7, 3), "rate of faults"),
         transaction_version=choices.pick((2, 1), "version of transactions"),
         timing=choices.choose(TIMINGS, "timing"),
-        varies_hashes=bool(choices.choose(2, "identity hashes", (1, 3))),
     )
 
 

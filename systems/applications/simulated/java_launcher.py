@@ -21,8 +21,6 @@ class JavaLauncher:
         self._host = JvmHost(read_command(command, os.environ), shares_classes=shares_classes)
         self.calm_ms = FOR_EVER_MS
         """From then on, no thread is held up, and no write is partial."""
-        self.follows_old_rules = False
-        """Whether all identity hashes are equal, as in the runs that release 0.8 has saved."""
         self.counts_file_changes = True
         """If not, a kill counts only the local writes: opening a file for writing, renaming and deleting."""
         self._shares_classes = shares_classes
@@ -44,7 +42,6 @@ class JavaLauncher:
                 "seed": [settings.seed % (1 << 63)],
                 "calm_ms": [self.calm_ms if settings.has_delays else 0],
                 "shares_objects": [int(self._shares_classes)],
-                "varies_hashes": [int(not self.follows_old_rules)],
                 "sees_all_writes": [int(self.counts_file_changes)],
             }
         )

@@ -277,7 +277,7 @@ class SimulatedSearcher:
         self.causes |= {self.cause(original.result), self.cause(self.latest.result)}
 
     def replay(self, saved: SavedRun, *, is_debugged: bool) -> None:
-        failure = self.failure_of_saved(saved)
+        failure = self.failure_of(saved.seed, choices_from_script({TIMING: [saved.timing]}))
         self.count(saved.seed)
         if digest_of(self.latest.steps) != saved.steps:
             note = "this run had other steps than the saved one, so the program, a library or Python has changed"
@@ -287,19 +287,6 @@ class SimulatedSearcher:
             self.confirm(failure)
         if is_debugged:
             self.trials.play(self.latest.schedule, is_debugged=True)
-
-    def failure_of_saved(self, saved: SavedRun) -> FailingRun | None:
-        """A file does not say which release has saved it. If it has other steps now, the rules of 0.8 get a try."""
-        failure = self.failure_of(saved.seed, choices_from_script({TIMING: [saved.timing]}))
-        current = self.latest
-        if digest_of(current.steps) == saved.steps or not self.trials.follow_old_rules(is_wanted=True):
-            return failure
-        old_failure = self.failure_of(saved.seed, choices_from_script({TIMING: [saved.timing]}))
-        if old_failure is not None and (failure is None or digest_of(self.latest.steps) == saved.steps):
-            return old_failure
-        self.trials.follow_old_rules(is_wanted=False)
-        self.latest = current
-        return failure
 
     def failure_of(self, seed: int, choices: Choices) -> FailingRun | None:
         outcome = self.run(choices)

@@ -121,13 +121,6 @@ class Trials:
 
         return self._run(runtime, play_rounds, schedule.script)
 
-    def follow_old_rules(self, *, is_wanted: bool) -> bool:
-        """Simulate as release 0.8 did, or no longer. Returns False if that makes no difference."""
-        if not isinstance(self._launcher, JavaLauncher):
-            return False
-        self._launcher.follows_old_rules = is_wanted
-        return True
-
     def difference_from(self, run: Run) -> str:
         """Play a schedule again. The result is empty if all steps are the same."""
         return first_difference(run.steps, self.play(run.schedule).steps)

@@ -17,13 +17,15 @@ from logproof.checkers.counterexample.replay import Replayed, Stale, replay
 from logproof.checkers.counterexample.validation import violation_of
 from logproof.checkers.host.load_spec import instantiate
 from logproof.checkers.results.verdict import UserError, Violated
+from logproof.version import __version__
 from tests.checkers import toys
 from tests.checkers.spec_traces import faulty_trace, replication_violation, trace_of
 
 COUNTER_FILE = """\
 {
   "format": "logproof-counterexample",
-  "version": 1,
+  "version": 2,
+  "logproof": "VERSION",
   "kind": "spec",
   "subject": "toys.py:COUNTER",
   "variant": "fixed",
@@ -40,7 +42,7 @@ COUNTER_FILE = """\
     {"action": "tick", "parameters": {}, "changed": {}}
   ]
 }
-"""
+""".replace("VERSION", __version__)
 
 
 @cache
@@ -95,9 +97,11 @@ def test_a_network_survives_its_file() -> None:
 
 DAMAGE: list[tuple[tuple[str | int, ...], object, str]] = [
     (("format",), "gallery", 'is not a counterexample: it must be an object with "format"'),
-    (("version",), 2, "version = 2: must be 1"),
-    (("version",), True, "version = true: must be 1"),
-    (("version",), 1.0, "version = 1.0: must be 1"),
+    (("version",), 3, "version = 3: a newer logproof has written this file"),
+    (("version",), 0, "version = 0: must be from 1 to 2"),
+    (("logproof",), "new", 'logproof = "new": must be a version of logproof'),
+    (("version",), True, "version = true: must be an integer"),
+    (("version",), 1.0, "version = 1.0: must be an integer"),
     (("kind",), "system", 'kind = "system": must be "spec"'),
     (("verdict",), "holds", 'verdict = "holds": must be "violated"'),
     (("subject",), 7, "subject = 7: must be a string"),

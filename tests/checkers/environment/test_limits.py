@@ -9,7 +9,6 @@ from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.simulator.profiles import draw_recording
 from logproof.model.client.group_member import GroupMember
 from logproof.model.client.producer import Producer
-from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.settings import Settings
 from logproof.model.declarations.settings import broken_limits, within_limits
@@ -62,10 +61,9 @@ def test_recordings_keep_the_limits():
     [
         (Settings(replica_lag_time_max_ms=20, replica_fetch_wait_max_ms=21), "replica_fetch_wait_max_ms", 20),
         (GroupSettings(session_timeout_ms=20, heartbeat_interval_ms=20), "heartbeat_interval_ms", 19),
-        (ProducerSettings(retries=0), "retries", 1),
     ],
 )
-def test_a_caller_may_still_pass_what_releases_have_accepted(settings, field, nearest):
+def test_a_value_that_kafka_refuses_becomes_the_nearest_allowed_one(settings, field, nearest):
     assert list(broken_limits(settings)) == [field]
     assert getattr(within_limits(settings), field) == nearest
     assert broken_limits(within_limits(settings)) == {}

@@ -79,7 +79,7 @@ def test_a_script_takes_no_alternative_that_a_seed_could_not():
 
 @pytest.mark.parametrize(
     ("change", "error"),
-    [({"version": 3}, "version = 3: a newer logproof"), ({"choices": {"step": [-1]}}, r"choices.step\[0\] = -1")],
+    [({"version": 4}, "version = 4: a newer logproof"), ({"choices": {"step": [-1]}}, r"choices.step\[0\] = -1")],
 )
 def test_a_wrong_file_is_refused_with_the_place(change, error):
     content = json.loads(to_json(COUNTER, run_seeds(COUNTER, range(100)).failure))
@@ -104,7 +104,7 @@ def test_a_run_that_passes_now_says_why_and_prints_its_stored_story(change, reas
 
 def test_a_file_of_version_1_still_opens():
     content = json.loads(to_json(COUNTER, run_seeds(COUNTER, range(100)).failure)) | {"version": 1}
-    del content["fuzzer_version"]
+    del content["fuzzer_version"], content["logproof"]
     assert read_choices(Node(content, "run.json")).replay(COUNTER).violation is not None
 
 

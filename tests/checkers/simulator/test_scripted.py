@@ -284,3 +284,14 @@ def test_the_output_of_transactions_has_replicas_but_no_consumer():
 def test_a_log_of_a_coordinator_has_no_messages():
     with start_cluster(members=1) as cluster, pytest.raises(ValueError, match="no messages of the test"):
         cluster.replica(0, "__consumer_offsets")
+
+
+def test_an_except_clause_does_not_shorten_a_wait():
+    settings = {"session_timeout_ms": 6000}
+    with start_cluster("orders", members=2, instance_ids=(0, 1), group_settings=settings) as cluster:
+        cluster.apply(Kill(next(filter(cluster.owned_by, cluster.members))))
+        try:
+            cluster.wait_for_rebalance()
+        except TimeoutError:
+            pytest.fail("the group never recovers")
+        assert cluster.now > 6000

@@ -15,8 +15,6 @@ from logproof.systems.applications.faults import FILE_CHANGE, LOCAL_WRITE, Point
 from logproof.systems.applications.records import with_input
 from logproof.systems.applications.scenario_file import save_scenario
 from logproof.systems.applications.search import SearchOptions
-from logproof.systems.applications.simulated import trials
-from logproof.systems.applications.simulated.java_launcher import JavaLauncher
 from logproof.systems.applications.simulated.search import simulate_application
 from logproof.systems.kafka_install import installed_jars, java
 from tests.systems.applications.test_frameworks import FRAMEWORKS
@@ -78,25 +76,6 @@ def test_a_jar_is_killed_between_two_local_writes(classes, tmp_path):
     failure = simulate_application(application, task, SearchOptions(script=script), seeds=1).failure
     assert failure.violation.kind == "lost"
     assert any("kill -9 of the application at Worker.main(Worker.java:" in event.text for event in failure.events)
-
-
-def test_a_saved_run_of_0_8_keeps_its_numbers_of_local_writes(app, classes, tmp_path, monkeypatch):
-    """That release did not count `mkdir`, and had equal identity hashes."""
-    command = worker(classes, "marks-first", ".folder")
-    script = Script(((RequestFault("kill at write", Point("Produce", 1), until=Point(LOCAL_WRITE, 2)),),))
-    task = with_input(Task(("in",), ("out",), ("at-least-once",)), None)
-
-    def old_launcher(application):
-        launcher = JavaLauncher(application.command)
-        launcher.follows_old_rules = True
-        return launcher
-
-    with monkeypatch.context() as patch:
-        patch.setattr(trials, "launcher_for", old_launcher)
-        search = simulate_application(Application(tuple(command)), task, SearchOptions(script=script), seeds=1)
-    (tmp_path / "run.json").write_text(search.findings[0].saved_run)
-    again = app(["--scenario", "run.json"], command)
-    assert (again["violation"]["kind"], "other steps" in str(again)) == ("lost", False)
 
 
 @pytest.mark.parametrize(

@@ -123,12 +123,3 @@ def test_a_run_with_fewer_faults_than_planned_proves_nothing() -> None:
 def test_what_can_not_be_simulated_is_refused(given: dict[str, object], message: str) -> None:
     with pytest.raises(UserError, match=message):
         run("acks-1", **given)
-
-
-@pytest.mark.parametrize(
-    ("given", "of_the_system"),
-    [("cut_peers", "isolate"), ("isolate", "cut_peers"), ("cut_clients", "isolate_from_clients")],
-)
-def test_a_system_gets_a_fault_under_the_name_that_it_knows(given, of_the_system):
-    workload = draw_workload(0, 100, {"fault_kinds": f"kill,{given}"}, ("kill", of_the_system))
-    assert workload.fault_kinds == f"kill,{of_the_system}"

@@ -23,6 +23,7 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import DiskSettings, Settings
+from logproof.model.declarations.settings import within_limits
 from logproof.model.deployment import System
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
@@ -66,15 +67,17 @@ def widen_group(domains: Domains, usual: GroupSettings) -> GroupSettings:
 
 
 def widen_producer(domains: Domains, usual: ProducerSettings, first_sequence: int) -> ProducerSettings:
-    producer = domains.settings(replace(usual, delivery_timeout_ms=INT32_MAX), wide_bounds(ProducerSettings))
+    without_limits = replace(usual, delivery_timeout_ms=INT32_MAX, enable_idempotence=False)
+    producer = domains.settings(without_limits, wide_bounds(ProducerSettings))
     spare_ms = domains.number(
         usual.delivery_timeout_ms - usual.linger_ms - usual.request_timeout_ms,
         "further time until delivery in ms",
         0,
         4000,
     )
-    return replace(
+    return within_limits(
         producer,
+        enable_idempotence=usual.enable_idempotence,
         delivery_timeout_ms=producer.linger_ms + producer.request_timeout_ms + spare_ms,
         buffer_memory=domains.number(max(usual.buffer_memory, producer.batch_size), "buffer_memory", 1024),
         first_sequence=first_sequence,

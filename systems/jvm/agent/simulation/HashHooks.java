@@ -76,7 +76,7 @@ public final class HashHooks {
 
     private static boolean isUndecided(Object object) {
         Task task = Task.current();
-        return task != null && task.process.variesHashes && hasStored(object, 0);
+        return task != null && hasStored(object, 0);
     }
 
     /** Each class has its own sequence, so a cache of the JDK that only the first process fills shifts no other one. */
@@ -142,7 +142,7 @@ public final class HashHooks {
     public static long salt(long real) {
         Task task = Task.current();
         boolean isShared = task == null || (task.process.sharesObjects && !task.initializers.isEmpty());
-        return !isShared && task.process.variesHashes ? task.process.seed >>> Integer.SIZE : 1;
+        return !isShared ? task.process.seed >>> Integer.SIZE : 1;
     }
 
     @Hook(at = FIELD, of = "java/util/ImmutableCollections.REVERSE")

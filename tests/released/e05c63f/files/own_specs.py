@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from specs.language import Int, Maybe, Record, Spec, action, bound
+from logproof import Int, Maybe, Record, Spec, action, bound
 
 LIMIT = bound("limit", 3, low=1, high=9, doc="the highest count")
 
@@ -31,7 +31,7 @@ def look(s: Counter, value: int, lease: int) -> bool:
     return s.n == value
 
 
-COUNTER = Spec("counter", "A counter.", Counter, initial, (increment, look), (LIMIT,))
+COUNTER = Spec("counter", "A counter.", Counter, initial, (increment, look))
 
 
 @action(key=Int(0, 1), value=Int(0, LIMIT))
@@ -41,4 +41,4 @@ def grow(s: Counter, key: int, value: int) -> bool:
     return s.n == value
 
 
-ACROSS_KEYS = Spec("across_keys", "One counter for all keys.", Counter, initial, (grow,), (LIMIT,))
+ACROSS_KEYS = Spec("across_keys", "One counter for all keys.", Counter, initial, (grow,))

@@ -22,7 +22,7 @@ SAVED_BY_0_10 = {
     "action": [3, 3, 0, 0, 0, 0, 0, 0, 3, 2, 2, 4, 2, 3, 3, 3, 4, 0, 3, 0, 1, 0, 2, 4],
     "target": [0, 2, 4, 3, 0, 0, 4, 3, 0, 3, 4, 1, 2, 4, 3, 1, 1, 0, 4, 3, 1, 5, 4, 3],
     "duration": [2, 0, 2, 0, 2, 2, 2, 1, 1, 0, 1, 1, 0, 0, 1, 2, 1, 2, 1, 2, 2, 0, 1],
-    "version of transactions": [1], "timing": [600075], "identity hashes": [1],
+    "version of transactions": [1], "timing": [600075],
 }  # fmt: skip
 LOG = {0: "x", 1: "y", 2: "z"}
 COOPERATIVE = {"partition.assignment.strategy": "CooperativeStickyAssignor"}

@@ -98,12 +98,9 @@ def test_a_run_without_a_verdict_is_reported_and_neither_kept_nor_the_end():
 
 def test_the_random_runs_of_servers_bring_a_sample_of_the_scenes():
     ids = frozenset({"LOG-1"})
-    known = parts.KNOWN_CAUSES
-    assert with_scenes([parts.SERVERS], "default", ids, known) == [parts.SERVERS, parts.SCENES_BESIDE_SERVERS]
-    (as_in_0_9,) = with_scenes([parts.SERVERS], "default", ids, ["removed-replica"])
-    assert (as_in_0_9.name, as_in_0_9.runs["default"]) == ("servers", 35)
+    assert with_scenes([parts.SERVERS], "default", ids) == [parts.SERVERS, parts.SCENES_BESIDE_SERVERS]
     for named in [parts.SERVERS, parts.SCENES], [parts.CLIENTS]:
-        assert with_scenes(named, "default", ids, known) == named
+        assert with_scenes(named, "default", ids) == named
 
 
 @pytest.mark.real

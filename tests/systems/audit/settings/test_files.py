@@ -124,10 +124,10 @@ def test_any_other_file_is_refused_by_its_kind(tmp_path, name, text, message):
 @pytest.mark.parametrize(
     ("text", "fail_on", "verdict"),
     [
-        (SOUND + FEATURE.format(1), "lost", "holds"),
-        (SOUND + FEATURE.format(0), "lost", "violated"),
-        (SOUND.replace("Elr: \t", "Elr: N/A\t"), "lost", "unknown"),
-        (SOUND, "lost", "unknown"),
+        (SOUND + FEATURE.format(1), "lost_write", "holds"),
+        (SOUND + FEATURE.format(0), "lost_write", "violated"),
+        (SOUND.replace("Elr: \t", "Elr: N/A\t"), "lost_write", "unknown"),
+        (SOUND, "lost_write", "unknown"),
         (SOUND, "lost-by-settings", "holds"),
         ("$ kafka-topics.sh --describe\r\n" + SOUND.replace("\t", "    "), "lost-by-settings", "holds"),
         (TOPIC.format("") + PARTITION, "lost-by-settings", "violated"),

@@ -96,8 +96,7 @@ class BrokersDriver:
             restarts_before_fencing=choices.flag("brokers restart before they are fenced"),
         )
         problems = broken_limits(settings)
-        # Each seed takes this choice. A run that release 0.10 has saved lacks it, and so keeps its settings.
-        if problems and choices.in_turn((1,), "Kafka's limits are kept"):
+        if problems:
             self.log_step(f"a setting changes, since {' and '.join(problems.values())}")
             return within_limits(settings)
         return settings

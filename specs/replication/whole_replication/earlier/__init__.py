@@ -1,1 +1,0 @@
-"""The actions that earlier releases had, for their traces, classes and counterexamples. `changes` lists them."""

@@ -1,1 +1,0 @@
-"""Gives the inputs that an earlier release generates to that release and to today's code. See ../README.md."""

@@ -1,1 +1,0 @@
-"""The programs that run within each release."""
