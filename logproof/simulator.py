@@ -25,6 +25,8 @@ from logproof.checkers.simulator.actions import (
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.clusters import cluster_with
 from logproof.checkers.simulator.faults.clients import AbortTransaction, CloseConsumer, DeliverLate, Stall, TakeOver
+from logproof.checkers.simulator.faults.hold_message import HoldMessage
+from logproof.checkers.simulator.faults.hold_thread import HoldThread
 from logproof.checkers.simulator.faults.network import (
     DelayRequest,
     DelayResponse,
@@ -34,6 +36,7 @@ from logproof.checkers.simulator.faults.network import (
     SplitNetwork,
 )
 from logproof.checkers.simulator.faults.nodes import FailDisk, JumpClock, Kill, Pause, Stop
+from logproof.checkers.simulator.faults.on_step import OnStep
 from logproof.checkers.simulator.faults.operations import (
     ChangeVoters,
     CleanLog,
@@ -62,13 +65,10 @@ from logproof.checkers.simulator.workload import (
     Write,
     WriteMetadata,
 )
+from logproof.chosen_system import start_cluster
 from logproof.model.protocol import Error, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.reports.saved_test_run import save_run
-from logproof.systems.apache_kafka.scenarios.hold_thread import HoldThread
-from logproof.systems.apache_kafka.scenarios.start import start_cluster
-from logproof.systems.faults.hold_message import HoldMessage
-from logproof.systems.faults.on_step import OnStep
 
 __all__ = [
     "ALL_CHECKS", "WITHOUT_SPECS", "AbortTransaction", "Action", "ActiveController", "AlterTopic", "AnyOf", "At",

@@ -26,7 +26,7 @@ UNPORTED = "port this test to the changed model"
 SOURCES_OF_TESTS = {
     "tests/cli": ("logproof/cli/",),
     "tests/testing": ("logproof/testing/",),
-    "tests/reproductions": ("logproof/reproductions/", "docs/findings/"),
+    "tests/systems/reproductions": ("systems/reproductions/", "docs/findings/"),
     "tests/guarantees": ("model/", "specs/", "checkers/"),
     "tests/mutation": ("model/", "checkers/reference/", "checkers/simulator/", "checkers/oracle/"),
 }

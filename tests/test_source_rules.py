@@ -26,14 +26,14 @@ CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
 OWNERS = {
     ("checkers/host/clock.py", "time"),
     ("checkers/host/files/atomic_write.py", "secrets"),
-    ("checkers/environment/event_loop/world.py", "random"),
-    ("checkers/environment/event_loop/stalls.py", "time"),
-    ("checkers/environment/event_loop/kept_clocks.py", "datetime"),
-    *(("checkers/environment/event_loop/replacements.py", name) for name in ("time", "datetime", "random")),
+    ("systems/event_loop/world.py", "random"),
+    ("systems/event_loop/stalls.py", "time"),
+    ("systems/event_loop/kept_clocks.py", "datetime"),
+    *(("systems/event_loop/replacements.py", name) for name in ("time", "datetime", "random")),
     ("checkers/history/formats/call_fields.py", "datetime"),
     ("systems/traces/logged_values.py", "datetime"),
     ("systems/wire/coders.py", "datetime"),
-    ("logproof/reproductions/copying_workers.py", "datetime"),
+    ("systems/reproductions/copying_workers.py", "datetime"),
 }
 """The modules that own the clock and chance, real or virtual. The last four only parse times or have durations."""
 LOADERS_OF_CODE = {"pickle", "marshal", "shelve", "dill"}
@@ -56,7 +56,7 @@ LOOK_UP_BY_NAME = {"getattr", "setattr", "attrgetter", "methodcaller"}
 CHECK_THEIR_FIELDS = {
     "model/declarations/settings.py",
     "model/log/config.py",
-    "model/theory/capacity.py",
+    "systems/formulas/capacity.py",
     "model/theory/durability.py",
 }
 """The modules of the model that go over the numbers in their own settings."""

@@ -20,11 +20,11 @@ from typing import Any, Final
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event, Recorder
-from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.systems.brokers.kafka_cluster import STOP_SECONDS, Broker, KafkaCluster
 from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.connection import errors_in
 from logproof.systems.kafka_client.library import library
+from logproof.systems.reproductions.rounds import NoVerdict, wait_until
 from logproof.systems.system import format_key
 
 VERSION: Final = "4.4.0"

@@ -35,16 +35,16 @@ from logproof.checkers.history.reading.time_order import ORDERS
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.results.verdict import UserError
-from logproof.cli.check_trace import add_trace_arguments, refuse_other_options, refuse_trace_options, run_trace
 from logproof.cli.help_text import Values
-from logproof.cli.model.units import size
 from logproof.cli.options import add_flag, add_list, add_number, add_output, add_verbose
 from logproof.cli.report import Report, emit
 from logproof.cli.spec_arguments import parse_bound
+from logproof.cli.units import size
 from logproof.reports.history_verdict.json_form import SHOWN_JSON, as_json, losses_in
 from logproof.reports.history_verdict.progress import read_progress
 from logproof.reports.history_verdict.text import SHOWN, page_headline, remarks, report
 from logproof.specs.catalogue import NAMES
+from logproof.systems.traces.command import add_trace_arguments, refuse_other_options, refuse_trace_options, run_trace
 from logproof.systems.traces.results import TRIES_MAX
 
 CORES_MAX = 12

@@ -73,7 +73,7 @@ def run(arguments: Namespace) -> int:
     refuse_unknown("findings", arguments.name, findings)
     finding = findings[arguments.name]
     if arguments.reproduce:
-        from logproof.cli.recording.reproduction import show_on_cluster  # noqa: PLC0415 - --help starts without
+        from logproof.systems.reproductions.command import show_on_cluster  # noqa: PLC0415 - --help starts without
 
         return show_on_cluster(finding, arguments)
     report = Report(

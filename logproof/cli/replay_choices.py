@@ -38,7 +38,7 @@ def replay_choices(node: Node, arguments: Namespace) -> int:
         story_to_draw(Outcome(), node, arguments)
         return show_stored_story(saved, f"{node.file}: is a run of your own code; repeat it with {command}", arguments)
     if saved.fuzzer.text().startswith("kafka-"):
-        from logproof.cli.verify_kafka import saved_subject  # noqa: PLC0415 - other runs replay without it
+        from logproof.systems.apache_kafka.command import saved_subject  # noqa: PLC0415 - other runs replay without it
 
         with saved_subject(saved, arguments.kafka) as subject:
             return replay_subject(subject, saved, node, arguments)

@@ -129,11 +129,11 @@ def run(arguments: Namespace) -> int:
         return emit(list_guarantees(ids), arguments)
     refuse_contradictions(arguments)
     if arguments.kafka is not None:
-        from logproof.cli.verify_kafka import verify_kafka  # noqa: PLC0415 - --help starts without
+        from logproof.systems.apache_kafka.command import verify_kafka  # noqa: PLC0415 - --help starts without
 
         return verify_kafka(arguments, ids)
     if broker.is_named(arguments):
-        from logproof.cli.verify_broker import verify_broker  # noqa: PLC0415 - it needs the extra `wire`
+        from logproof.systems.blackbox.command import verify_broker  # noqa: PLC0415 - it needs the extra `wire`
 
         return verify_broker(arguments, ids)
     return verify_reference(arguments, ids)

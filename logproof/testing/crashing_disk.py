@@ -12,11 +12,9 @@ from typing import Any, NoReturn
 
 from logproof.checkers.environment.disk.disk import Image
 from logproof.checkers.environment.disk.medium import Medium
-from logproof.checkers.environment.recorded_files.calls import without_flushes
-from logproof.checkers.environment.recorded_files.folder import write_folder
-from logproof.checkers.environment.recorded_files.readers import WatchedFolder
 from logproof.checkers.host.awaiting import run_to_end
-from logproof.checkers.reference.log.crash_consistency.any_program import (
+from logproof.checkers.results.verdict import UserError
+from logproof.systems.crashing_disk.any_program import (
     JOURNALED,
     MEDIA,
     Crash,
@@ -27,8 +25,10 @@ from logproof.checkers.reference.log.crash_consistency.any_program import (
     record_program,
     simple_crashes,
 )
-from logproof.checkers.results.verdict import UserError
-from logproof.testing.crash_message import draw_crash
+from logproof.systems.crashing_disk.message import draw_crash
+from logproof.systems.recorded_files.calls import without_flushes
+from logproof.systems.recorded_files.folder import write_folder
+from logproof.systems.recorded_files.readers import WatchedFolder
 from logproof.testing.kept_files import shorten_path
 
 RecoveryCheck = Callable[[list[Any]], object]

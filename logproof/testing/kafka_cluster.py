@@ -21,6 +21,7 @@ from typing import Any, Final, Self
 
 from logproof.checkers.results.verdict import UserError
 from logproof.model.client.partitioner import partition_of
+from logproof.systems.serve.broker_drivers import BrokerThread, SimulatedBrokers
 from logproof.systems.wire.apis.call import Call, Disconnect
 from logproof.systems.wire.apis.records import has_records
 from logproof.systems.wire.apis.table import APIS, REFUSABLE, error_code
@@ -29,7 +30,6 @@ from logproof.systems.wire.control import Control, StoredRecord, until
 from logproof.systems.wire.listeners import Listeners, Serve
 from logproof.systems.wire.recording import Recording
 from logproof.systems.wire.settings import text_of
-from logproof.testing.broker_drivers import BrokerThread, SimulatedBrokers
 from logproof.testing.recorded_history import RecordedHistory
 
 LOSE_RESPONSE: Final = 0

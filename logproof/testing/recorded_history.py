@@ -28,8 +28,6 @@ from typing import Any, Self, Unpack
 from weakref import WeakKeyDictionary
 
 from logproof.check_request import LogOptions, request_of
-from logproof.checkers.environment.event_loop.escapes import watching
-from logproof.checkers.environment.event_loop.places import calling_line
 from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
@@ -49,10 +47,12 @@ from logproof.checkers.history.linearizability.models.own_model import OwnModel,
 from logproof.checkers.history.logs.producers import PRODUCER_NAME
 from logproof.checkers.history.models.model_choice import LOG, OFFSETS
 from logproof.checkers.history.reading.detect import read_history
+from logproof.checkers.host.places import calling_line
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.reports.history_verdict.json_form import doubts
 from logproof.specs.language import Spec
+from logproof.systems.event_loop.escapes import watching
 from logproof.testing.call_values import Invocation, encode_if_possible, invocation_of, plain_value, return_result
 from logproof.testing.history_message import (
     check_command,

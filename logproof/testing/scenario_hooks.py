@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import pytest
 
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.surroundings import (
     DEFAULT_KAFKA,
     DRAW_RUN,
@@ -20,7 +21,6 @@ from logproof.checkers.simulator.scripted.surroundings import (
     TEST_NAME,
     setting,
 )
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.testing.kept_files import name_of_file, shorten_path
 from logproof.testing.plugin_names import attribute_of, option_of
 

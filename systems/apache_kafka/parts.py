@@ -16,7 +16,6 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.reference.harness import Harness
-from logproof.checkers.reference.replication.fuzzers.controller.causes import find_cause
 from logproof.checkers.reference.replication.fuzzers.controller.driver import ElectionsDriver
 from logproof.checkers.reference.replication.fuzzers.controller.world import Decision
 from logproof.checkers.search.fault_sequences import ALL
@@ -35,6 +34,7 @@ from logproof.systems.apache_kafka.classes.brokers.runs import (
 )
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.classes.controller import KafkaController
+from logproof.systems.apache_kafka.classes.controller_causes import find_cause
 from logproof.systems.apache_kafka.classes.controller_requests.run import ControllerRequests
 from logproof.systems.apache_kafka.classes.outcomes import Run, combine, observe
 from logproof.systems.apache_kafka.classes.reference_differences import note_difference

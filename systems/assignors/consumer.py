@@ -34,7 +34,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.ownership import NO_GENERATION, generation_of
 from logproof.systems.applications.process import last_lines, require_program
-from logproof.systems.assignors.command import Consumer
+from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.coordinator import RACKS, Pending, ScriptedCoordinator
 from logproof.systems.assignors.subscriptions import Dialect, read_partitions, read_subscription
 from logproof.systems.faults.process import Process

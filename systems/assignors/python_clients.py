@@ -16,10 +16,10 @@ from importlib import import_module
 from types import SimpleNamespace
 from typing import Any, Final
 
-from logproof.checkers.assignors.plain_function import read_assignment
 from logproof.checkers.assignors.subject import Traits, UnplayableGroup
 from logproof.checkers.results.verdict import UserError
 from logproof.model.group.assignors.assignment import Assignment, Group, Member, TopicPartition
+from logproof.systems.assignors.plain_function import read_assignment
 
 COORDINATORS: Final = {"kafka": "kafka.coordinator.consumer", "aiokafka": "aiokafka.consumer.group_coordinator"}
 

@@ -14,7 +14,7 @@ from typing import Final
 from logproof.checkers.assignors.search import DEEP_FACTOR, Effort
 from logproof.checkers.assignors.subject import Subject
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.assignors.command import Consumer
+from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.python_process import PythonProcess
 
 PYTHON_PATIENCE: Final = 1.0

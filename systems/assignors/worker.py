@@ -22,7 +22,6 @@ from typing import Final
 
 import msgspec
 
-from logproof.checkers.assignors.plain_function import PlainFunction
 from logproof.checkers.assignors.subject import AssignorError, ProofAttempt, Traits, UnplayableGroup
 from logproof.checkers.host.load_spec import run_subject_file
 from logproof.checkers.results.verdict import UserError
@@ -30,6 +29,7 @@ from logproof.model.group.assignors.assignment import Assignment, Group
 from logproof.model.group.assignors.catalogue import CATALOGUE, Assignor
 from logproof.model.group.settings import Protocol
 from logproof.specs.language.nearest_names import hint_for
+from logproof.systems.assignors.plain_function import PlainFunction
 from logproof.systems.assignors.python_clients import ClientAssignor, client_of
 
 MEMORY_BYTES: Final = 1 << 30
@@ -123,7 +123,7 @@ def prove(assignor: Assignor, request: Request) -> ProofAttempt:
     """What Z3 finds out about a plain function."""
     if not isinstance(assignor, PlainFunction):
         return ProofAttempt()
-    from logproof.checkers.assignors.proofs.assignor_function.prover import FunctionProver  # noqa: PLC0415 - Z3 loads slowly
+    from logproof.systems.assignors.assignor_function.prover import FunctionProver  # noqa: PLC0415 - Z3 loads slowly
 
     prover = FunctionProver(assignor, partial(limit_time, request.seconds), is_cooperative=request.is_cooperative)
     return prover.prove(request.rules, request.factor)

@@ -23,6 +23,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import RETRY_MS, AnyOf, At, Every, Leader, Target, When
 from logproof.checkers.simulator.faults.network import Isolate, SplitNetwork
 from logproof.checkers.simulator.faults.nodes import Kill, Pause
+from logproof.checkers.simulator.faults.on_step import OnStep
 from logproof.checkers.simulator.network.links import NO_LINKS, SHAPES, Links, draw_order
 from logproof.checkers.simulator.run import Role
 from logproof.systems.faults.aimed.replica_plans import ReplicaPlans, Write
@@ -30,7 +31,6 @@ from logproof.systems.faults.aimed.runner import Cut, End, Runner
 from logproof.systems.faults.aimed.view import View
 from logproof.systems.faults.node_traces import StepReader
 from logproof.systems.faults.nodes import can_cut_links
-from logproof.systems.faults.on_step import OnStep
 from logproof.systems.faults.proxied_nodes import ProxiedNodes
 from logproof.systems.faults.proxy import Flow
 from logproof.systems.traces.reading.settings import find_settings

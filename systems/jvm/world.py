@@ -13,7 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Final, Literal, NamedTuple
 
-from logproof.checkers.environment.event_loop.world import NoVerdict
+from logproof.systems.event_loop.world import NoVerdict
 from logproof.systems.jvm.agent_build import MAIN_CLASS, build_agent
 from logproof.systems.jvm.compiler import QUICK_START
 from logproof.systems.jvm.host import describe_end, encode_settings

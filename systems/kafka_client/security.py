@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.audit.settings.properties import Properties, Property
 from logproof.systems.kafka_client.key_stores import Store, read_pem, read_store
+from logproof.systems.kafka_client.properties import Properties, Property
 
 PROTOCOL: Final = "security.protocol"
 CHOICES: Final[Mapping[str, tuple[str, ...]]] = {

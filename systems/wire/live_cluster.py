@@ -17,8 +17,6 @@ from functools import partial
 from itertools import count
 from typing import Any, Final
 
-from logproof.checkers.environment.event_loop.loop import VirtualLoop
-from logproof.checkers.environment.event_loop.world import EPOCH_SECONDS
 from logproof.checkers.host.clock import epoch_ms
 from logproof.checkers.results.verdict import UserError
 from logproof.model.cluster import events
@@ -43,6 +41,8 @@ from logproof.model.protocol import (
     Topic,
 )
 from logproof.model.transactions.settings import TransactionSettings
+from logproof.systems.event_loop.loop import VirtualLoop
+from logproof.systems.event_loop.world import EPOCH_SECONDS
 from logproof.systems.wire.cleanup import compactions, start_offsets, unread_deletions
 from logproof.systems.wire.live_checkers import LiveCheckers
 from logproof.systems.wire.record_check import check_records_quickly

@@ -25,13 +25,6 @@ from logproof.checkers.simulator.faults.nodes import Kill, Pause
 from logproof.checkers.simulator.profiles.systems import names_of
 from logproof.checkers.simulator.rebalances.questions import Settings
 from logproof.checkers.simulator.rebalances.runs import system_of
-from logproof.checkers.simulator.recording import (
-    OutliveTransaction,
-    PauseLastReplica,
-    RecordedGroup,
-    Recording,
-    record,
-)
 from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.workload import Send, Write
@@ -47,6 +40,13 @@ from logproof.model.transactions.settings import TransactionSettings
 from logproof.systems.workload.recipes import missing_parts
 from logproof.systems.workload.schedule import draw_plan
 from logproof.systems.workload.settings import Workload, check_acks
+from logproof.systems.workload.simulated_clients import (
+    OutliveTransaction,
+    PauseLastReplica,
+    RecordedGroup,
+    Recording,
+    record,
+)
 
 ACKS: Final = {"0": 0, "1": 1, "all": ACKS_ALL}
 FETCH_SIZE: Final = 1000

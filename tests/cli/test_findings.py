@@ -9,13 +9,13 @@ import pytest
 
 from logproof.checkers.results.verdict import EXIT_CODES
 from logproof.checkers.verify.histories import FOLDER
-from logproof.cli.recording.reproduction import verdict_of
-from logproof.reproductions.apache_kafka.catalogue import REPRODUCTIONS
-from logproof.reproductions.rounds import RoundResult
 from logproof.specs.catalogue import find_spec
 from logproof.specs.catalogue.findings import FINDINGS, BugReport
 from logproof.specs.language.instance import variants
 from logproof.specs.language.properties import properties
+from logproof.systems.reproductions.apache_kafka.catalogue import REPRODUCTIONS
+from logproof.systems.reproductions.command import verdict_of
+from logproof.systems.reproductions.rounds import RoundResult
 from tests.checkers.history.test_recordings import FOLDER as RECORDINGS
 from tests.command_line import logproof
 
@@ -85,7 +85,7 @@ def test_the_exit_code_says_whether_a_run_has_shown_what_it_was_to_show(
 
 
 def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("logproof.cli.recording.reproduction.reproduce", lambda *_: iter([SEEN, NO_VERDICT, CLEAN]))
+    monkeypatch.setattr("logproof.systems.reproductions.command.reproduce", lambda *_: iter([SEEN, NO_VERDICT, CLEAN]))
     code, lines = logproof("findings", "returning-leader", "--reproduce", "--kafka", "4.1.0")
     text = "\n".join(lines)
     assert code == 0

@@ -9,11 +9,11 @@ from functools import cache
 import pytest
 
 from logproof.checkers.history.severity import SEVERITIES
-from logproof.cli.audit import FAIL_ON
 from logproof.cli.catalogue import COMMANDS, ROLES
 from logproof.cli.help_text import roles_of
 from logproof.cli.main import main, make_parser, parse, parsers_below
 from logproof.cli.simulate import SUBCOMMANDS
+from logproof.systems.audit.command import FAIL_ON
 from tests.command_line import logproof, logproof_json
 from tests.released.promises import HERE as RELEASED
 from tests.systems.audit.settings.test_files import SOUND
@@ -22,14 +22,14 @@ from tests.tree import ROOT
 RECORDED = ROOT / "checkers" / "verify" / "recorded"
 ENGINES = (
     "logproof.systems.audit.settings.audit.audit_settings",
-    "logproof.checkers.simulator.recording.record",
-    "logproof.cli.check_trace.read_files",
+    "logproof.systems.workload.simulated_clients.record",
+    "logproof.systems.traces.command.read_files",
     "logproof.cli.explore.run_search",
-    "logproof.cli.record._record",
+    "logproof.systems.record.command._record",
     "logproof.cli.simulate.group_recipes.play",
     "logproof.cli.simulate.runs.share_seeds",
     "logproof.systems.workload.simulated.record",
-    "logproof.systems.catalogue.SystemEntry.check_ready",
+    "logproof.systems.record.catalogue.SystemEntry.check_ready",
 )
 """Where a command has accepted its options, and would begin its work. The last one would look for a real system."""
 ARGUMENTS = {

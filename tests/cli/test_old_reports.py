@@ -5,8 +5,8 @@ from xml.etree.ElementTree import fromstring
 
 import pytest
 
-from logproof.cli import app
 from logproof.cli.main import main
+from logproof.systems.applications import command as app
 
 
 @pytest.mark.parametrize(

@@ -18,19 +18,19 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
-from logproof.cli import recipes
 from logproof.cli.catalogue import COMMANDS
 from logproof.cli.init import APPLICATION, ASSIGNOR
 from logproof.cli.main import main
 from logproof.reports.gallery import FOLDER as GALLERY
+from logproof.systems.record import recipes_command as recipes
 from logproof.systems.workload.recipes import RECIPES
 from tests.checkers.host.test_dask_workers import cluster_of
-from tests.cli.model import test_models_page
 from tests.cli.test_help import options_of, parsers
 from tests.command_line import heed_ctrl_c
 from tests.manual import texts_with_commands
 from tests.released.promises import HERE as RELEASED
 from tests.systems.audit.settings.test_files import SOUND
+from tests.systems.formulas import test_models_page
 from tests.tree import ROOT
 
 OFFSETS_LOG = ROOT / "tests" / "model" / "group" / "coordinator" / "__consumer_offsets-0"

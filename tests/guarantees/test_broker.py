@@ -10,7 +10,7 @@ import pytest
 from logproof.checkers.results.clauses import IN_PART, judge_clauses
 from logproof.checkers.results.verdict import UserError
 from logproof.cli import verify
-from logproof.cli.verify_broker import check_broker
+from logproof.systems.blackbox.command import check_broker
 from logproof.systems.blackbox.expected import PROTOCOL, RANDOM
 from logproof.systems.blackbox.suite import VISIBLE
 from tests.guarantees.plugin import BROKER_OPTIONS, is_long

@@ -17,7 +17,7 @@ TESTS_OF_PAGES: Final = (
     "tests/test_docs.py::test_drawings_are_what_the_commands_above_them_print",
     "tests/test_docs.py::test_the_picture_of_the_readme_is_its_counterexample",
     "tests/specs/test_findings_pages.py",
-    "tests/cli/model/test_models_page.py",
+    "tests/systems/formulas/test_models_page.py",
     "tests/cli/test_group_recipes.py::test_the_drawing_in_the_docs_is_what_the_command_prints",
 )
 """Each compares a page with the code, and writes that page with `--rewrite-scenarios`."""

@@ -26,12 +26,12 @@ from logproof.checkers.simulator.rebalances.questions import (
 )
 from logproof.checkers.simulator.rebalances.runs import play
 from logproof.cli.group_settings import settings_of
-from logproof.cli.recipes import refuse_other_recipe
 from logproof.cli.report import Report, emit
 from logproof.cli.simulate.group_drawing import LETTERS, disturbances_of, draw, legend
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.progress import status_line
 from logproof.reports.text_table import Row, lines_of, widths_of
+from logproof.systems.record.recipes_command import refuse_other_recipe
 
 SIZES: Final = (3, 10, 50)
 """The numbers of consumers that `protocols` compares. Each has two partitions."""

@@ -1,6 +1,1 @@
-"""The fixture `nodes`: the user's asyncio programs as nodes of a simulated network, under the simulator's faults.
-
-All nodes share the event loop of a run. A context variable tells to which `process` a callback belongs. `connections`
-carries their bytes, `disks` knows what they have flushed, `faults` interprets the schedules, `aiming` and
-`group_plans` aim the default faults, and `fixture` is what a test gets.
-"""
+"""The class of the fixture `nodes`, at the path that the manual names. The rest is in `systems/nodes/`."""

@@ -9,10 +9,10 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.run import Role
-from logproof.testing.nodes.aiming import start_plans
-from logproof.testing.nodes.disks import Disks
-from logproof.testing.nodes.faults import Faults, require_supported, usual_faults
-from logproof.testing.nodes.process import Node
+from logproof.systems.nodes.aiming import start_plans
+from logproof.systems.nodes.disks import Disks
+from logproof.systems.nodes.faults import Faults, require_supported, usual_faults
+from logproof.systems.nodes.process import Node
 
 
 class Nodes:

@@ -13,8 +13,6 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.environment.event_loop.trace import TraceLine, first_difference
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import count_examined
 from logproof.checkers.search.story import number_steps
@@ -28,6 +26,8 @@ from logproof.systems.apache_kafka.clients.record import Event, Record, Symptom,
 from logproof.systems.apache_kafka.clients.run import ClientsRun
 from logproof.systems.applications.simulated.java_launcher import JavaLauncher
 from logproof.systems.applications.simulated.runtime import VirtualTime
+from logproof.systems.event_loop.trace import TraceLine, first_difference
+from logproof.systems.event_loop.world import NoVerdict
 from logproof.systems.kafka_install import java
 
 SOURCES: Final = Path(__file__).with_name("java")

@@ -13,11 +13,13 @@ from typing import Any, Final
 
 from logproof.checkers.simulator.actions import RETRY_MS, Action, Coordinator, Target, nodes_among
 from logproof.checkers.simulator.faults.clients import AbortTransaction, CloseConsumer, Stall, TakeOver
+from logproof.checkers.simulator.faults.hold_thread import HoldThread
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.faults.nodes import Kill, Pause, Stop
 from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.run import Amount, Role
 from logproof.checkers.simulator.scripted.cluster import wait_ms_for
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.operator import require_success
 from logproof.checkers.simulator.scripted.packets import METADATA_RECORDS
 from logproof.checkers.simulator.workload import (
@@ -37,9 +39,7 @@ from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC
 from logproof.systems.apache_kafka.clients.record import Event
 from logproof.systems.apache_kafka.scenarios.applications import Sent
 from logproof.systems.apache_kafka.scenarios.held_messages import error_of
-from logproof.systems.apache_kafka.scenarios.hold_thread import HoldThread
 from logproof.systems.apache_kafka.scenarios.layout import host_of_node
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.network import Message
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun
 from logproof.systems.apache_kafka.scenarios.settings import POLL_MS, Properties, scaled

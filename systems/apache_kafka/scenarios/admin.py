@@ -6,10 +6,10 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.model.protocol import NO_OFFSET, Error, Topic
 from logproof.systems.apache_kafka.scenarios import settings
 from logproof.systems.apache_kafka.scenarios.layout import split_name
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.observer import Observer
 from logproof.systems.apache_kafka.scenarios.protocol import Body, first_error
 from logproof.systems.apache_kafka.servers.cluster import OPERATOR, Cluster

@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from logproof.checkers.simulator.scripted.application_calls import find_consumer
 from logproof.checkers.simulator.scripted.cluster import wait_ms_for
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.model.protocol import Error
 from logproof.systems.apache_kafka.clients.record import Event
 from logproof.systems.apache_kafka.scenarios.held_messages import error_of
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.network import Message
 from logproof.systems.apache_kafka.scenarios.protocol import first_error, values_of
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun

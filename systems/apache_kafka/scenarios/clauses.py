@@ -17,19 +17,19 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.results.violation import Property, count_examined
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.scripted.failures import RunDoesNotHold
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.surroundings import ON_RESULT, OTHER_SYSTEM, setting
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.classes.outcomes import Run, combine
 from logproof.systems.apache_kafka.scenarios.known_outcomes import failed_statement, find_known_outcome
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.stage import Stage
 from logproof.systems.apache_kafka.scenarios.story import tell_run
+from logproof.systems.event_loop.world import NoVerdict
 
 CHECKOUT: Final = Path(__file__).resolve().parents[3]
 WITH_SCENARIOS: Final = tuple(name for name in GUARANTEES if name in CORE_GUARANTEES and not name.startswith("ASSIGN"))

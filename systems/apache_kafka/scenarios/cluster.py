@@ -40,6 +40,7 @@ from logproof.checkers.simulator.scripted.failures import (
     summary_of_failure,
 )
 from logproof.checkers.simulator.scripted.held_requests import Wanted
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.real_cluster import RealCluster
 from logproof.checkers.simulator.scripted.surroundings import DRAW_RUN, FILE_OF_FAILED_RUN, ON_RESULT
 from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
@@ -54,7 +55,6 @@ from logproof.systems.apache_kafka.scenarios.actions import apply_action
 from logproof.systems.apache_kafka.scenarios.application_calls import ApplicationCalls
 from logproof.systems.apache_kafka.scenarios.held_messages import HeldMessage, hold_message
 from logproof.systems.apache_kafka.scenarios.layout import FREQUENT_CLEANUP_MS, host_of_node, split_name
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun
 from logproof.systems.apache_kafka.scenarios.story import STARTED, in_words_of_test, lines_of
 from logproof.systems.apache_kafka.scenarios.verdict import ScenarioRecord, expired_below, judge_scenario

@@ -13,6 +13,7 @@ from typing import Final
 
 from logproof.checkers.search.fault_sequences import Fault, Faults, Offer
 from logproof.checkers.simulator.actions import Action, Leader
+from logproof.checkers.simulator.faults.hold_thread import HoldThread
 from logproof.checkers.simulator.faults.nodes import Kill, Pause
 from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.scripted import fault_points as reference
@@ -22,7 +23,6 @@ from logproof.systems.apache_kafka.clients.producers import OUTPUT
 from logproof.systems.apache_kafka.scenarios.actions import apply_action, begin_hold
 from logproof.systems.apache_kafka.scenarios.cluster import ClusterOnKafka
 from logproof.systems.apache_kafka.scenarios.held_messages import HELD_APIS, brings_metadata, describe
-from logproof.systems.apache_kafka.scenarios.hold_thread import HoldThread
 from logproof.systems.apache_kafka.scenarios.layout import split_name
 from logproof.systems.apache_kafka.scenarios.network import Message
 from logproof.systems.apache_kafka.scenarios.settings import scaled

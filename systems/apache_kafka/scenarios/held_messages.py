@@ -8,11 +8,11 @@ from typing import Any, Final
 
 from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.held_requests import RESPONSE_WAIT_MS, Wanted
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.packets import FETCH, METADATA_RECORDS
 from logproof.model.events import CLIENT, CONTROLLER
 from logproof.model.protocol import Error, PartitionOffset
 from logproof.systems.apache_kafka.scenarios.layout import host_of_node
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.network import Message
 from logproof.systems.apache_kafka.scenarios.protocol import Body, first_error, values_of
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun

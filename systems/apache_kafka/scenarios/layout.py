@@ -9,6 +9,7 @@ from typing import Any, Final, Literal
 from logproof.checkers.simulator.run import Role, subscribed_topics
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.scripted.cluster import Setup
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.processor import Reader
@@ -16,7 +17,6 @@ from logproof.model.events import CLIENT, CONTROLLER
 from logproof.model.group.settings import Protocol
 from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Topic
 from logproof.systems.apache_kafka.scenarios import settings
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.servers.script import Program, Script
 from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
 

@@ -13,15 +13,15 @@ from itertools import zip_longest
 from typing import Any
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.host.cache_key import CacheKey
 from logproof.checkers.reference.scenes.scene import Scene
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.search.fault_sequences import Bound, Faults, FaultSequence, Offer, describe_bounds, spread
 from logproof.checkers.search.subject import Outcome
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.scene_results import SceneResult, cached_run
 from logproof.systems.apache_kafka.scenarios.scenes import REASONS, SCENES, describe_faults
+from logproof.systems.event_loop.world import NoVerdict
 
 
 class SceneSearch:

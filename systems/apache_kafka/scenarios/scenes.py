@@ -12,13 +12,13 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.reference.scenes.catalogue import IN_ORDER
 from logproof.checkers.reference.scenes.scene import Scene
 from logproof.checkers.results.violation import count_examined
 from logproof.checkers.search.fault_sequences import ALL, Faults, Played, faults_of
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.scripted.cluster import Setup
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.surroundings import OTHER_SYSTEM, setting
 from logproof.checkers.simulator.scripted.under_faults import UNMET_EXPECTATIONS
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
@@ -29,11 +29,11 @@ from logproof.systems.apache_kafka.clients.consumers import LOST
 from logproof.systems.apache_kafka.scenarios.cluster import ClusterOnKafka
 from logproof.systems.apache_kafka.scenarios.fault_points import FaultPoints
 from logproof.systems.apache_kafka.scenarios.layout import FREQUENT_CLEANUP_MS
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.scene_results import Cases, SceneResult
 from logproof.systems.apache_kafka.scenarios.stage import Stage
 from logproof.systems.apache_kafka.scenarios.whole_run import describe_run
 from logproof.systems.apache_kafka.servers.recovery import WRITE
+from logproof.systems.event_loop.world import NoVerdict
 
 KEEPS_OLD_LISTS: Final = (
     "its second reassignment keeps a replica of the first one, as in the finding second-reassignment"

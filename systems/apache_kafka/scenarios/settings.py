@@ -10,6 +10,7 @@ from dataclasses import fields, replace
 from typing import Any, Final
 
 from logproof.checkers.simulator.clusters import cluster_with
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.settings import MS_PER_MINUTE
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
@@ -19,7 +20,6 @@ from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
 from logproof.model.transactions.settings import TransactionSettings
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 
 Properties = dict[str, int | str]
 SCALE: Final = 10

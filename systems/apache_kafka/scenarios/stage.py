@@ -6,15 +6,15 @@ import atexit
 from contextlib import suppress
 from functools import cache
 
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.simulator.scripted.cluster import DIRECTOR, Setup
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.systems.apache_kafka.classes.build import KafkaBuild, find_build
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.scenarios.cluster import ClusterOnKafka
 from logproof.systems.apache_kafka.scenarios.layout import Layout
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun
 from logproof.systems.apache_kafka.servers.runner import Servers
+from logproof.systems.event_loop.world import NoVerdict
 
 
 class Stage:

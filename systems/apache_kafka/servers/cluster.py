@@ -10,11 +10,11 @@ from functools import partial
 from itertools import count
 from typing import Final
 
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.systems.apache_kafka.clients.record import Event
 from logproof.systems.apache_kafka.servers import settings
 from logproof.systems.apache_kafka.servers.files import MetadataLogs
 from logproof.systems.apache_kafka.servers.script import API_KEYS, METADATA_FETCH, Script
+from logproof.systems.event_loop.world import NoVerdict
 from logproof.systems.jvm.world import Notice, World
 
 OPERATOR: Final = "operator"

@@ -10,7 +10,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.apache_kafka.classes.build import BROKER_JAR, KafkaBuild
@@ -21,6 +20,7 @@ from logproof.systems.apache_kafka.servers.recovery import Recovery
 from logproof.systems.apache_kafka.servers.script import Script
 from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
 from logproof.systems.apache_kafka.servers.steps import Player
+from logproof.systems.event_loop.world import NoVerdict
 from logproof.systems.jvm.world import World
 from logproof.systems.kafka_install import java
 

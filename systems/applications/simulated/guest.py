@@ -22,14 +22,14 @@ from pathlib import Path
 from types import FrameType, ModuleType
 from typing import Any, Final, NoReturn
 
-from logproof.checkers.environment.event_loop.escapes import WATCHED, open_sockets, refuse_new_sockets
-from logproof.checkers.environment.event_loop.loop import VirtualLoop
-from logproof.checkers.environment.event_loop.network import Network, Send
-from logproof.checkers.environment.event_loop.places import calling_line, is_users, is_users_frame, waiting_tasks
-from logproof.checkers.environment.event_loop.replacements import enter, replacements
-from logproof.checkers.environment.event_loop.stalls import modules_in
-from logproof.checkers.environment.event_loop.world import World, choose_by_seed
+from logproof.checkers.host.places import calling_line, is_users, is_users_frame, waiting_tasks
 from logproof.systems.applications.simulated.channel import Channel, Item, Kind
+from logproof.systems.event_loop.escapes import WATCHED, open_sockets, refuse_new_sockets
+from logproof.systems.event_loop.loop import VirtualLoop
+from logproof.systems.event_loop.network import Network, Send
+from logproof.systems.event_loop.replacements import enter, replacements
+from logproof.systems.event_loop.stalls import modules_in
+from logproof.systems.event_loop.world import World, choose_by_seed
 
 FORK = b"F"
 PRELOAD = b"P"

@@ -13,14 +13,14 @@ from math import inf
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from logproof.checkers.environment.event_loop.loop import VirtualLoop
-from logproof.checkers.environment.event_loop.network import END, Network, Send
-from logproof.checkers.environment.event_loop.sockets import HOST
-from logproof.checkers.environment.event_loop.trace import TraceLine
-from logproof.checkers.environment.event_loop.world import NoVerdict, World, choose_by_seed
 from logproof.systems.applications.runtime import RunningProcess
 from logproof.systems.applications.simulated.channel import Channel, Kind
 from logproof.systems.applications.simulated.launcher import Launcher, ProcessSettings
+from logproof.systems.event_loop.loop import VirtualLoop
+from logproof.systems.event_loop.network import END, Network, Send
+from logproof.systems.event_loop.sockets import HOST
+from logproof.systems.event_loop.trace import TraceLine
+from logproof.systems.event_loop.world import NoVerdict, World, choose_by_seed
 from logproof.systems.wire.listeners import Listeners
 
 T = TypeVar("T")

@@ -11,8 +11,6 @@ from math import inf
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices, choices_from_record, choices_from_seed, first_alternatives
-from logproof.checkers.environment.event_loop.trace import digest_of
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.host import clock
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.scope import NotExamined
@@ -38,6 +36,8 @@ from logproof.systems.applications.simulated.schedules import ROUNDS, TIMING, TI
 from logproof.systems.applications.simulated.trials import Run, Trials
 from logproof.systems.applications.simulated.workers import play_ahead
 from logproof.systems.applications.trial import TrialResult
+from logproof.systems.event_loop.trace import digest_of
+from logproof.systems.event_loop.world import NoVerdict
 from logproof.systems.jvm.command import is_java
 
 SEEDS = 300

@@ -8,8 +8,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final, TypeVar
 
-from logproof.checkers.environment.event_loop.trace import TraceLine, first_difference
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.baseline import Baseline, agreed, first_habits, run_baseline, skips_old_records
 from logproof.systems.applications.faults import LOCAL_WRITE, FaultSequence, Script
@@ -20,6 +18,8 @@ from logproof.systems.applications.simulated.launcher import Launcher, PythonLau
 from logproof.systems.applications.simulated.runtime import VirtualTime
 from logproof.systems.applications.simulated.schedules import Schedule
 from logproof.systems.applications.trial import NO_FAULTS, Trial, TrialResult, open_trial
+from logproof.systems.event_loop.trace import TraceLine, first_difference
+from logproof.systems.event_loop.world import NoVerdict
 from logproof.systems.jvm.command import is_java
 
 T = TypeVar("T")

@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from logproof.checkers.host.files.regular_file import open_regular
 from logproof.model.group.coordinator.encoding.messages import decode_record
 from logproof.model.group.coordinator.encoding.names import id_text
 from logproof.model.log.disk.file_names import TopicPartition
@@ -22,6 +21,7 @@ from logproof.model.log.records.header import CONTROL_BIT, LENGTH_AT, LENGTH_END
 from logproof.systems.audit.disks.copies import Copy
 from logproof.systems.audit.disks.findings import DiskFinding
 from logproof.systems.audit.disks.segments import ATTRIBUTES, BASE, MARKER, POSITION, PRODUCER, Break, SegmentReader
+from logproof.systems.audit.regular_file import open_regular
 
 KEY_VERSIONS: Final = (b"\0\0", b"\0\1")
 """How the key of a committed offset begins."""

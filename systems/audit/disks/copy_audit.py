@@ -8,7 +8,6 @@ from pathlib import Path
 import numpy as np
 
 from logproof.checkers.history.logs.batch_order import leader_epoch_goes_back
-from logproof.checkers.host.files.regular_file import open_regular, read_regular
 from logproof.model.log.disk.checkpoints import LOG_START, RECOVERY_POINT, parse_lines
 from logproof.model.log.disk.file_names import DELETED, LOG, OFFSET_MAX, SNAPSHOT, SWAP
 from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT
@@ -31,6 +30,7 @@ from logproof.systems.audit.disks.segments import (
     is_rewritten,
 )
 from logproof.systems.audit.disks.snapshots import check_metadata
+from logproof.systems.audit.regular_file import open_regular, read_regular
 
 ENTRY_EPOCH, ENTRY_START = range(2)
 """The columns of `epoch_starts`: a leader epoch, and its first offset."""

@@ -19,7 +19,7 @@ from logproof.model.log.disk.checkpoints import (
 )
 from logproof.model.log.disk.file_names import TopicPartition
 from logproof.systems.audit.disks.findings import DiskFinding, Findings
-from logproof.systems.audit.settings.properties import parse_properties
+from logproof.systems.kafka_client.properties import parse_properties
 
 HIGH_WATERMARK: Final = "replication-offset-checkpoint"
 CHECKPOINTS: Final = (HIGH_WATERMARK, RECOVERY_POINT, LOG_START, CLEANER)

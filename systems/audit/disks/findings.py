@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, Literal
 
-from logproof.checkers.host.files.regular_file import read_regular
 from logproof.checkers.results.scope import NotExamined
+from logproof.systems.audit.regular_file import read_regular
 
 Severity = Literal["damage", "unknown", "note"]
 KINDS: Final[Mapping[str, Severity]] = {

@@ -15,10 +15,10 @@ from typing import Final
 
 import numpy as np
 
-from logproof.checkers.host.files.regular_file import open_regular
 from logproof.systems.audit.disks.copies import QUORUM_STATE, Copy
 from logproof.systems.audit.disks.findings import DiskFinding, Findings
 from logproof.systems.audit.disks.segments import BASE, LAST, MARKER, POSITION, Break, SegmentReader
+from logproof.systems.audit.regular_file import open_regular
 
 # The types of the control records.
 HEADER: Final = 3

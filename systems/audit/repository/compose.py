@@ -27,7 +27,7 @@ from logproof.systems.audit.repository.declarations import (
     text_in,
 )
 from logproof.systems.audit.settings.cluster import REPLICAS
-from logproof.systems.audit.settings.properties import Properties, Property, below, parse_properties, read_text
+from logproof.systems.kafka_client.properties import Properties, Property, below, parse_properties, read_text
 
 SERVICE: Final = re.compile(r"services\.(.+?)\.(?:image|build|extends|environment)\b.*")
 FOR_DEVELOPMENT: Final = re.compile(r"(?<![a-z])(dev|development|local|e2e|tests?|examples?|demos?|ci)(?![a-z])")

@@ -16,7 +16,7 @@ from logproof.systems.audit.repository.declarations import (
     TRANSACTIONS_REPLICAS,
     from_environment,
 )
-from logproof.systems.audit.settings.properties import Properties, Property
+from logproof.systems.kafka_client.properties import Properties, Property
 
 IMAGE: Final = re.compile(r"(.*/)?(kafka|kafka-native|cp-kafka|cp-enterprise-kafka|cp-server|confluent-local)([:@].*)?")
 BROKER_VARIABLE: Final = re.compile(r"KAFKA_(CFG_)?((NODE|BROKER)_ID|PROCESS_ROLES|(ADVERTISED_)?LISTENERS)")

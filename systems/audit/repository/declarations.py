@@ -15,7 +15,7 @@ from typing import Final
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.audit.settings.clients import ACKS, IDEMPOTENCE, LIBRARIES
 from logproof.systems.audit.settings.cluster import MIN_ISR, UNCLEAN
-from logproof.systems.audit.settings.properties import Properties, Property, parse_properties, split_place
+from logproof.systems.kafka_client.properties import Properties, Property, parse_properties, split_place
 
 DEFAULT_REPLICAS: Final = "default.replication.factor"
 OFFSETS_REPLICAS: Final = "offsets.topic.replication.factor"

@@ -30,7 +30,7 @@ from logproof.systems.audit.repository.declarations import (
     text_in,
 )
 from logproof.systems.audit.settings.cluster import REPLICAS
-from logproof.systems.audit.settings.properties import (
+from logproof.systems.kafka_client.properties import (
     Properties,
     Property,
     below,

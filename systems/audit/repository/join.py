@@ -25,7 +25,7 @@ from logproof.systems.audit.repository.declarations import (
 )
 from logproof.systems.audit.repository.rendering import compose_advice, terraform_advice
 from logproof.systems.audit.settings.cluster import MIN_ISR, REPLICAS, UNCLEAN, ClusterFacts, Placement, TopicFacts
-from logproof.systems.audit.settings.properties import Property, split_place
+from logproof.systems.kafka_client.properties import Property, split_place
 
 SHOWN_LENGTH_MAX = 60
 """How many characters of an unresolved value a message quotes."""

@@ -26,7 +26,7 @@ from logproof.systems.audit.repository.declarations import (
     text_in,
 )
 from logproof.systems.audit.repository.mentions import TOPIC_SETTING
-from logproof.systems.audit.settings.properties import Properties, Property, below, split_place
+from logproof.systems.kafka_client.properties import Properties, Property, below, split_place
 
 POD_PREFIXES: Final = {"StatefulSet": "spec.template.spec.", "Deployment": "spec.template.spec.", "Pod": "spec."}
 SETTINGS_FILE: Final = re.compile(r"(server|kafka|broker|controller)[\w.-]*\.properties")

@@ -14,7 +14,7 @@ from logproof.systems.audit.repository import mentions
 from logproof.systems.audit.repository.declarations import UnreadDeployment, unread_place
 from logproof.systems.audit.repository.kubernetes import place_of
 from logproof.systems.audit.repository.rendering import chart_of, helm_advice
-from logproof.systems.audit.settings.properties import Properties
+from logproof.systems.kafka_client.properties import Properties
 
 
 @dataclass(slots=True)

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from logproof.systems.audit.repository.declarations import AUTO_CREATE, DEFAULT_REPLICAS, DeclaredCluster
 from logproof.systems.audit.settings.cluster import MIN_ISR, UNCLEAN
-from logproof.systems.audit.settings.properties import Properties, Property
+from logproof.systems.kafka_client.properties import Properties, Property
 
 CLUSTER: Final = "aws_msk_cluster"
 CONFIGURATION: Final = "aws_msk_configuration"

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.audit.settings.properties import read_text
+from logproof.systems.kafka_client.properties import read_text
 
 TABLES: Final = {"logproof.toml": ("audit",), "pyproject.toml": ("tool", "logproof", "audit")}
 KEYS: Final = ("exclude", "client")

@@ -26,8 +26,8 @@ from logproof.systems.audit.repository.declarations import (
 from logproof.systems.audit.repository.mentions import REPLICATION_SETTING
 from logproof.systems.audit.repository.rendering import compose_advice, helm_advice, kustomize_advice
 from logproof.systems.audit.settings.cluster import MIN_ISR
-from logproof.systems.audit.settings.properties import Properties, Property, below, read_text, split_place
 from logproof.systems.audit.settings.yaml_files import parse_yaml
+from logproof.systems.kafka_client.properties import Properties, Property, below, read_text, split_place
 
 PATCH_LISTS: Final = (
     "patches",

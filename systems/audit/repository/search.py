@@ -53,7 +53,7 @@ from logproof.systems.audit.settings.client_versions import (
 )
 from logproof.systems.audit.settings.clients import LIBRARIES, Client, client_of
 from logproof.systems.audit.settings.profiles import APPLICATION, files_of, profile_of
-from logproof.systems.audit.settings.properties import Properties, parse_properties, read_text
+from logproof.systems.kafka_client.properties import Properties, parse_properties, read_text
 
 if TYPE_CHECKING:
     from logproof.systems.audit.repository.terraform import Module

@@ -19,7 +19,7 @@ from logproof.systems.audit.repository.declarations import (
     text_in,
 )
 from logproof.systems.audit.settings.cluster import REPLICAS
-from logproof.systems.audit.settings.properties import Properties, below
+from logproof.systems.kafka_client.properties import Properties, below
 
 CLUSTER_LABEL: Final = "metadata.labels.strimzi.io/cluster"
 

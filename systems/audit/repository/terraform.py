@@ -28,7 +28,7 @@ from logproof.systems.audit.repository.declarations import (
 from logproof.systems.audit.repository.rendering import terraform_advice
 from logproof.systems.audit.repository.terraform_resources import RESOURCES, is_unread_resource
 from logproof.systems.audit.settings.cluster import MIN_ISR, REPLICAS, UNCLEAN
-from logproof.systems.audit.settings.properties import Property, parse_properties, read_text
+from logproof.systems.kafka_client.properties import Property, parse_properties, read_text
 
 KAFKA_MODULE: Final = re.compile(r"[^.].*(kafka|msk|redpanda).*")
 """The source of a module from elsewhere that may create brokers or topics."""

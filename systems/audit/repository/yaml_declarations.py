@@ -23,8 +23,8 @@ from logproof.systems.audit.repository.helm import read_helm
 from logproof.systems.audit.repository.rendering import chart_of, helm_advice
 from logproof.systems.audit.repository.scripts import read_script
 from logproof.systems.audit.repository.strimzi import read_strimzi
-from logproof.systems.audit.settings.properties import Properties, Property
 from logproof.systems.audit.settings.yaml_files import parse_yaml
+from logproof.systems.kafka_client.properties import Properties, Property
 
 TEMPLATE_LINE: Final = re.compile(r"(?m)^[ \t]*\{[{%].*[}%]\}[ \t]*$")
 EXPRESSION: Final = re.compile(r"\{\{(.{0,300}?)\}\}")

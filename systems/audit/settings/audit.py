@@ -9,12 +9,12 @@ from typing import Final, Literal, NamedTuple, cast
 
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import VerdictName
-from logproof.checkers.simulator.audits.setups import HARMS, Harm, Producer, Setup
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from logproof.systems.audit.settings.clients import Client
 from logproof.systems.audit.settings.cluster import MIN_ISR, UNCLEAN, ClusterFacts, Placement, TopicFacts
 from logproof.systems.audit.settings.exposure import findings_for
 from logproof.systems.audit.settings.risks import FAILURES, failures_of, failures_survived
+from logproof.systems.audit.settings.setups import HARMS, Harm, Producer, Setup
 
 INT32_DIGITS: Final = 10
 BY_SETTINGS: Final = "lost-by-settings"

@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Final, Literal
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.audits.setups import Acks, Producer
-from logproof.systems.audit.settings.properties import Properties, Property, parse_properties, read_text
+from logproof.systems.audit.settings.setups import Acks, Producer
+from logproof.systems.kafka_client.properties import Properties, Property, parse_properties, read_text
 
 ACKS = "acks"
 IDEMPOTENCE = "enable.idempotence"

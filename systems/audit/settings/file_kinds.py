@@ -10,7 +10,7 @@ from typing import Final
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.settings.clients import LIBRDKAFKA_SETTING
 from logproof.systems.audit.settings.prefixes import CLOUD_STREAM, PROGRAMS
-from logproof.systems.audit.settings.properties import Properties, parse_properties, read_text
+from logproof.systems.kafka_client.properties import Properties, parse_properties, read_text
 
 SPRING = "Spring Boot"
 QUARKUS = "Quarkus"

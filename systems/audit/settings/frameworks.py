@@ -30,8 +30,8 @@ from logproof.systems.audit.settings.prefixes import (
     understood_by,
 )
 from logproof.systems.audit.settings.profiles import quarkus_profiles, resolve, spring_profiles
-from logproof.systems.audit.settings.properties import Properties, Property, below
 from logproof.systems.audit.settings.quarkus_channels import outgoing_channels
+from logproof.systems.kafka_client.properties import Properties, Property, below
 
 CHANNEL: Final = re.compile(r"mp\.messaging\.(?P<direction>outgoing|incoming)\.(?P<rest>.+)")
 CONNECTOR: Final = "smallrye-kafka"

@@ -15,7 +15,7 @@ from dataclasses import replace
 from itertools import accumulate
 from typing import Final, Literal, NamedTuple
 
-from logproof.checkers.simulator.audits.setups import Harm, Setup
+from logproof.systems.audit.settings.setups import Harm, Setup
 
 
 class Failure(NamedTuple):

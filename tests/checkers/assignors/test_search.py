@@ -13,8 +13,6 @@ from logproof.checkers.assignors.groups import (
     small_groups,
     typical_groups,
 )
-from logproof.checkers.assignors.plain_function import PlainFunction
-from logproof.checkers.assignors.plain_group import from_plain, to_plain
 from logproof.checkers.assignors.promises import ALWAYS, Rebalance, balanced_overall, rules_for, sticky, valid
 from logproof.checkers.assignors.samples import draw_group_with_missing_topics, draw_large_group, draw_odd_group
 from logproof.checkers.assignors.search import Search, check_groups
@@ -22,6 +20,8 @@ from logproof.checkers.assignors.subject import AssignorTimeout, ProofAttempt, S
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS
+from logproof.systems.assignors.plain_function import PlainFunction
+from logproof.systems.assignors.plain_group import from_plain, to_plain
 from tests.checkers.assignors import functions
 from tests.checkers.assignors.optimum import optimum
 

@@ -5,7 +5,7 @@ import sys
 
 PROGRAM = """
 import sys
-from logproof.checkers.environment.event_loop import escapes
+from logproof.systems.event_loop import escapes
 
 class LateEvents:
     def __del__(self, audit=sys.audit):

@@ -12,9 +12,9 @@ from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.findings.failure_rule import apply_failure_rule, parse_failure_rule
 from logproof.checkers.history.logs.settings import settings_of
 from logproof.checkers.simulator.history.recorder import build_history
-from logproof.cli.recording.group import record_requested_group
 from logproof.model.client.fetcher import Fetcher
 from logproof.model.client.group_member import GroupMember
+from logproof.systems.record.group import record_requested_group
 from tests.seed_blocks import deep_blocks
 
 KINDS = ("send", "commit", "fetch", "assigned", "revoked", "crash", "poll")

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.model.theory.capacity import Topic, doublings, limits, throughput
 from logproof.model.theory.performance import (
     Hardware,
     Pipeline,
@@ -15,6 +14,7 @@ from logproof.model.theory.performance import (
     latency_percentile,
     records_per_batch,
 )
+from logproof.systems.formulas.capacity import Topic, doublings, limits, throughput
 
 MS = Hardware(latency=0.5)
 """A round trip takes one ms."""

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from logproof.reproductions.assignors.stories import STORIES as OF_ASSIGNORS
 from logproof.specs.catalogue.findings import FINDINGS
+from logproof.systems.reproductions.assignors.stories import STORIES as OF_ASSIGNORS
 from tests.command_line import logproof
 from tests.reports.pages.parsed_page import Page
 

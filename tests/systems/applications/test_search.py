@@ -16,10 +16,10 @@ import pytest
 
 from logproof import assert_app_holds
 from logproof.cli.main import main
-from logproof.reports.application_search import as_page, lines_of
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.faults import Point, RequestFault, Script
 from logproof.systems.applications.records import with_input
+from logproof.systems.applications.report import as_page, lines_of
 from logproof.systems.applications.search import REPEATS, Search, SearchOptions, search_application
 from tests.command_line import heed_ctrl_c
 

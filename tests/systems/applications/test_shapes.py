@@ -323,7 +323,7 @@ def test_a_loss_is_told_if_it_cannot_be_saved(app, monkeypatch):
     def fail(*_):
         raise UserError("the disk is full")
 
-    monkeypatch.setattr("logproof.cli.app.write_atomically", fail)
+    monkeypatch.setattr("logproof.systems.applications.command.write_atomically", fail)
     result = app(command_of("confluent ignores_delivery_errors"), REFUSAL, options=["--save", "x.json"])
     assert (result["verdict"], "scenario" in result) == ("violated", False)
 

@@ -6,13 +6,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from logproof.reports.application_search import lines_of
 from logproof.systems.applications.aim import Aim, describe_miss, has_struck, next_attempt
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.causes import cause_of
 from logproof.systems.applications.faults import Planner, Point, RequestFault, Script
 from logproof.systems.applications.ledger import BrokenPromise
 from logproof.systems.applications.records import with_input
+from logproof.systems.applications.report import lines_of
 from logproof.systems.applications.search import SearchOptions, search_application
 from logproof.systems.applications.simulated.search import simulate_application
 from logproof.systems.applications.traffic import Traffic

@@ -9,10 +9,10 @@ from kafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAs
 
 from logproof import UserError, assert_assignor_holds
 from logproof.checkers.assignors.groups import typical_groups
-from logproof.checkers.assignors.plain_group import from_plain
 from logproof.checkers.assignors.search import check_groups
 from logproof.model.group.assignors.assignment import Group, Member, Topic
-from logproof.systems.assignors.command import Consumer
+from logproof.systems.assignors.consumer_command import Consumer
+from logproof.systems.assignors.plain_group import from_plain
 from logproof.systems.assignors.subjects import open_subject
 from tests.checkers.assignors import functions
 

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from logproof.checkers.results.verdict import UserError
-from logproof.cli import audit as command
+from logproof.systems.audit import command
 from logproof.systems.audit.repository import msk
 from tests.systems.audit.test_repository import KAFKA, audit  # noqa: F401 - a fixture
 

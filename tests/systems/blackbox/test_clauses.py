@@ -4,9 +4,9 @@ from itertools import count
 
 import pytest
 
-from logproof.reports.broker_verdicts import verdict_lines
 from logproof.specs.catalogue.guarantees import guarantee_id
 from logproof.systems.blackbox.clauses import STEPS_OF_CLAUSES, examined_clauses
+from logproof.systems.blackbox.report import verdict_lines
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.steps import parse_script
 from logproof.systems.blackbox.suite import Verdict

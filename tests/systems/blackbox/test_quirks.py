@@ -6,10 +6,10 @@ from contextlib import contextmanager
 
 import pytest
 
-from logproof.reports.broker_verdicts import outdated, unexpected
 from logproof.systems.blackbox import suite
 from logproof.systems.blackbox.expected import Entry, read_entry
 from logproof.systems.blackbox.oracle import VISIBLE
+from logproof.systems.blackbox.report import outdated, unexpected
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.scripts import written_scripts
 from logproof.systems.blackbox.steps import faults_of, parse_script, text_of

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.results.verdict import UserError
-from logproof.reproductions.other_brokers import options_of
 from logproof.specs.catalogue.findings import FINDINGS
 from logproof.systems.kafka_install import VERSION, installed_jars, java
+from logproof.systems.reproductions.other_brokers import options_of
 from tests.command_line import logproof, logproof_json
 
 pytestmark = pytest.mark.real

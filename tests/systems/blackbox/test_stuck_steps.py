@@ -6,8 +6,8 @@ from socket import create_connection
 
 import pytest
 
-from logproof.reports.broker_verdicts import verdict_lines
 from logproof.systems.blackbox import real_client
+from logproof.systems.blackbox.report import verdict_lines
 from logproof.systems.blackbox.steps import parse_script
 from logproof.systems.kafka_client.client_process import decode, encode
 from logproof.systems.kafka_client.librdkafka import Delivery, LibraryError, Outgoing

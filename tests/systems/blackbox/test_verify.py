@@ -10,7 +10,7 @@ from xml.etree.ElementTree import parse
 import pytest
 
 from logproof.checkers.host.clock import sleep
-from logproof.cli.verify_broker import report_of_replay, runs_that_count
+from logproof.systems.blackbox.command import report_of_replay, runs_that_count
 from logproof.systems.blackbox.played import Played
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.steps import other_endings, parse_script, text_of

@@ -3,7 +3,7 @@
 import pytest
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.catalogue import find_system
+from logproof.systems.record.catalogue import find_system
 
 
 @pytest.fixture(scope="session")

@@ -9,11 +9,11 @@ from threading import Event
 
 import pytest
 
-from logproof.reproductions.rounds import wait_until
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.faults.process import Service
 from logproof.systems.kafka_client.library import make_topics
 from logproof.systems.kafka_install import installed_jars, java
+from logproof.systems.reproductions.rounds import wait_until
 from logproof.systems.system import Topics
 
 pytestmark = [pytest.mark.real, pytest.mark.usefixtures("installed_kafka")]

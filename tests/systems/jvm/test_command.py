@@ -5,9 +5,9 @@ from zipfile import ZipFile
 
 import pytest
 
-from logproof.checkers.environment.event_loop.world import EPOCH_SECONDS
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.applications.simulated.channel import Kind
+from logproof.systems.event_loop.world import EPOCH_SECONDS
 from logproof.systems.jvm.agent_build import SOURCES, describe_jdk
 from logproof.systems.jvm.command import read_command
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.systems.applications.simulated.java_launcher import JavaLauncher
 from logproof.systems.applications.simulated.runtime import VirtualTime
+from logproof.systems.event_loop.world import NoVerdict
 from logproof.systems.jvm.agent_build import build_agent
 from logproof.systems.kafka_install import java
 from logproof.systems.wire.control import Control

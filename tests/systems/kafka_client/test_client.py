@@ -12,9 +12,9 @@ from unittest.mock import MagicMock
 import pytest
 
 from logproof.checkers.results.verdict import UserError
-from logproof.reproductions.apache_kafka.stage import CLIENT
 from logproof.systems.kafka_client.client import connect
 from logproof.systems.kafka_client.library import Endpoint
+from logproof.systems.reproductions.apache_kafka.stage import CLIENT
 from logproof.systems.system import SendResult, format_key
 from tests.command_line import logproof
 

@@ -1,10 +1,10 @@
-"""The settings for SASL and TLS are translated for librdkafka. `tests/cli/test_audit_on_apache_kafka.py` uses them."""
+"""The settings for SASL and TLS are translated for librdkafka. `tests/systems/audit/test_command_on_apache_kafka.py` uses them."""
 
 import pytest
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.audit.settings.properties import parse_properties
 from logproof.systems.kafka_client.library import Endpoint, admin_client
+from logproof.systems.kafka_client.properties import parse_properties
 from logproof.systems.kafka_client.security import security_settings
 
 JAAS = "security.protocol=sasl_plaintext\nsasl.jaas.config=org.apache.kafka.common.security."

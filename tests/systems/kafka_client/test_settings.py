@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from logproof.reproductions.apache_kafka.stage import CLIENT
 from logproof.systems.kafka_client.settings import consumer_settings
+from logproof.systems.reproductions.apache_kafka.stage import CLIENT
 
 
 def test_a_member_by_the_consumer_protocol_leaves_its_session_timeout_to_the_broker() -> None:

@@ -5,9 +5,9 @@ import json
 import pytest
 
 from logproof import UserError, check_trace
-from logproof.reports.trace_verdict import trace_lines
 from logproof.specs.contract_rules import Rule
 from logproof.specs.contract_situations import SITUATIONS
+from logproof.systems.traces.report import trace_lines
 from tests.systems.traces.short_traces import check, steps_of
 from tests.tree import ROOT
 

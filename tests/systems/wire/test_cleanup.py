@@ -2,10 +2,10 @@
 
 import asyncio
 
-from logproof.checkers.environment.event_loop.loop import VirtualLoop
-from logproof.checkers.environment.event_loop.network import Network
-from logproof.checkers.environment.event_loop.world import World, choose_by_seed
 from logproof.model.protocol import NO_GENERATION, NO_MEMBER, OffsetCommitRequest, PartitionOffset
+from logproof.systems.event_loop.loop import VirtualLoop
+from logproof.systems.event_loop.network import Network
+from logproof.systems.event_loop.world import World, choose_by_seed
 from logproof.systems.wire.control import Control
 
 TOPICS = {"old": {"retention.ms": "1"}, "table": {"cleanup.policy": "compact", "segment.ms": "1"}}

@@ -6,9 +6,9 @@ from itertools import cycle
 
 import pytest
 
-from logproof.checkers.environment.event_loop.loop import VirtualLoop
-from logproof.checkers.environment.event_loop.network import Network
-from logproof.checkers.environment.event_loop.world import World, choose_by_seed
+from logproof.systems.event_loop.loop import VirtualLoop
+from logproof.systems.event_loop.network import Network
+from logproof.systems.event_loop.world import World, choose_by_seed
 from logproof.systems.wire import live_cluster
 from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.apis.cluster_admin import PREFERRED, UNCLEAN, elect_leaders

@@ -10,12 +10,12 @@ import pytest
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.history.recorder import Recorder
-from logproof.checkers.simulator.recording import Recording
-from logproof.cli.recording.recipe_outcome import RecipeOutcome, check_recording
 from logproof.specs.catalogue.findings import FINDINGS
+from logproof.systems.record.recipe_outcome import RecipeOutcome, check_recording
 from logproof.systems.workload.recipes import RECIPES, missing_parts
 from logproof.systems.workload.settings import draw_workload
 from logproof.systems.workload.simulated import FAULTS, record_workload
+from logproof.systems.workload.simulated_clients import Recording
 from tests.command_line import logproof
 
 OPERATIONS = 400

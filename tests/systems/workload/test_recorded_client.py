@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from logproof.checkers.history.formats.json_lines_writer import Recorder
-from logproof.reproductions.apache_kafka.stage import CLIENT
 from logproof.systems.brokers.mock import MockCluster
+from logproof.systems.reproductions.apache_kafka.stage import CLIENT
 from logproof.systems.system import Topics
 from logproof.systems.workload.recorded_client import RecordedClient
 

@@ -8,7 +8,7 @@ import pytest
 
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import EXIT_CODES
-from logproof.cli.recording.recipe_outcome import check_recording
+from logproof.systems.record.recipe_outcome import check_recording
 from logproof.systems.workload.recipes import RECIPES
 from tests.systems.messages import run
 from tests.systems.toy_log import ToyLog

@@ -13,10 +13,10 @@ from functools import cache
 from textwrap import dedent
 from typing import Any, Final
 
-from logproof.checkers.environment.event_loop.places import describe_line, is_users_frame
 from logproof.checkers.history.formats.method_calls import fields_of
 from logproof.checkers.history.linearizability.models.own_model import functions_of
 from logproof.checkers.history.linearizability.plain_class.any_result import AnyResult
+from logproof.checkers.host.places import describe_line, is_users_frame
 from logproof.checkers.results.verdict import UserError
 
 ORDER_FREE_CALLS: Final = frozenset({

@@ -8,13 +8,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from logproof.cli import verify_kafka
-from logproof.reports.evidence.kafka_comparison import KafkaDifferences
 from logproof.reports.gallery import FOLDER
+from logproof.systems.apache_kafka import command as verify_kafka
 from logproof.systems.apache_kafka.classes.adapter import ADAPTER
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.classes.recorder import DriverEvent, Recorder
 from logproof.systems.apache_kafka.comparison.observations import RandomIds, find_differences
+from logproof.systems.apache_kafka.comparison.report import KafkaDifferences
 from logproof.systems.apache_kafka.comparison.search import Comparer, Comparison, Example
 from logproof.systems.apache_kafka.expected import read_expected
 from logproof.systems.apache_kafka.parts import list_parts

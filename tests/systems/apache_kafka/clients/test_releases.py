@@ -8,12 +8,12 @@ from itertools import count, islice
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed, first_alternatives
-from logproof.checkers.environment.event_loop.trace import first_difference
 from logproof.checkers.search.scripts import choices_from_script
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.clients.part import Clients, judge
 from logproof.systems.apache_kafka.clients.plan import draw_plan
 from logproof.systems.apache_kafka.parts import CLIENTS
+from logproof.systems.event_loop.trace import first_difference
 from tests.systems.apache_kafka.classes.agent import fetch_jar
 from tests.systems.apache_kafka.clients.test_strains import SAVED_BY_0_10
 

@@ -19,7 +19,6 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, decode_record, encode_record
 from logproof.model.log.records.batch import Batch, encode
 from logproof.model.log.records.record import Record
-from logproof.reproductions.apache_kafka import coordinators
 from logproof.systems.apache_kafka.group_coordinator.compaction import Compaction, Log, compact, load
 from logproof.systems.apache_kafka.group_coordinator.consumers import GROUP, PARTITIONS, TOPIC
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator, RawRecord
@@ -27,6 +26,7 @@ from logproof.systems.apache_kafka.group_coordinator.search import draw_plan, pe
 from logproof.systems.brokers.kafka_cluster import Broker, KafkaCluster
 from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.library import admin_client
+from logproof.systems.reproductions.apache_kafka import coordinators
 
 RUNS, LOGS_OF_A_RUN = 250, 4
 OFFSETS = "__consumer_offsets"

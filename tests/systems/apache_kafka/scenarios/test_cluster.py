@@ -9,6 +9,7 @@ from zipfile import ZipFile
 
 import pytest
 
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, OTHER_SYSTEM, setting
 from logproof.simulator import (
     ElectLeader,
@@ -29,7 +30,6 @@ from logproof.simulator import (
     under_all_faults,
 )
 from logproof.systems.apache_kafka.classes.build import find_build
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.stage import Stage
 from logproof.systems.kafka_install import java
 from tests.checkers.simulator import test_scripted

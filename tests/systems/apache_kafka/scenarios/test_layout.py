@@ -5,10 +5,10 @@ import sys
 
 import pytest
 
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.surroundings import OTHER_SYSTEM, setting
 from logproof.simulator import HoldThread, Topic, start_cluster
 from logproof.systems.apache_kafka.scenarios.layout import Layout
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.protocol import Codec, first_error
 
 

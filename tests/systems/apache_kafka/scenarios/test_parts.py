@@ -7,11 +7,12 @@ import pytest
 from logproof.checkers.reference.scenes.catalogue import ALL_SCENES as SCENES
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.scripted.cluster import start_reference
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, setting
-from logproof.reports.evidence.kafka_classes import KafkaVerdicts, scenarios_as_json
 from logproof.simulator import start_cluster
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.parts import SCENARIOS
+from logproof.systems.apache_kafka.report import KafkaVerdicts, scenarios_as_json
 from logproof.systems.apache_kafka.scenarios import clauses, scenes
 from logproof.systems.apache_kafka.scenarios.actions import threads_of
 from logproof.systems.apache_kafka.scenarios.fault_points import (
@@ -22,7 +23,6 @@ from logproof.systems.apache_kafka.scenarios.fault_points import (
 )
 from logproof.systems.apache_kafka.scenarios.known_outcomes import KNOWN_OUTCOMES, find_known_outcome
 from logproof.systems.apache_kafka.scenarios.layout import Layout
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.stage import stage_for
 from logproof.systems.apache_kafka.scenarios.story import tell_run
 from logproof.systems.apache_kafka.search import Search

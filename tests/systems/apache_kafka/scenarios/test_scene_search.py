@@ -7,20 +7,20 @@ from itertools import islice
 
 import pytest
 
-from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.host.cache_key import CacheKey
 from logproof.checkers.search.fault_sequences import ALL, Fault, Offer, Played, faults_of
 from logproof.checkers.search.subject import Outcome
-from logproof.cli.verify_kafka import with_scenes
-from logproof.reports.evidence.kafka_classes import KafkaVerdicts
+from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.systems.apache_kafka import parts
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.clients.producers import ONCE
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
+from logproof.systems.apache_kafka.command import with_scenes
+from logproof.systems.apache_kafka.report import KafkaVerdicts
 from logproof.systems.apache_kafka.scenarios.scene_results import Cases, SceneResult, key_of_runs
 from logproof.systems.apache_kafka.scenarios.scene_search import SceneSearch
 from logproof.systems.apache_kafka.scenarios.scenes import SCENES
 from logproof.systems.apache_kafka.search import Search
+from logproof.systems.event_loop.world import NoVerdict
 
 FAULTS = tuple(Fault("lose", f"message {number}", "") for number in range(3))
 KEY = CacheKey({"jars": "old"})

@@ -9,18 +9,18 @@ from functools import partial
 import pytest
 from msgspec.structs import replace
 
-from logproof.reproductions.apache_kafka.simulated import (
+from logproof.systems.apache_kafka.servers import cluster, recovery
+from logproof.systems.apache_kafka.servers.known_faults import explain
+from logproof.systems.apache_kafka.servers.part import play_and_judge
+from logproof.systems.apache_kafka.servers.runner import Servers
+from logproof.systems.apache_kafka.servers.script import Script, ServerStep
+from logproof.systems.reproductions.apache_kafka.simulated import (
     TRANSACTIONAL,
     WAIT_MS,
     await_output,
     begin_transaction,
     end_transaction,
 )
-from logproof.systems.apache_kafka.servers import cluster, recovery
-from logproof.systems.apache_kafka.servers.known_faults import explain
-from logproof.systems.apache_kafka.servers.part import play_and_judge
-from logproof.systems.apache_kafka.servers.runner import Servers
-from logproof.systems.apache_kafka.servers.script import Script, ServerStep
 from tests.systems.apache_kafka.servers.real_world import play_with_real_processes
 
 pytestmark = pytest.mark.real

@@ -13,9 +13,6 @@ from logproof import check_history
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.search.shrinking import shrink_case
 from logproof.model.log.records.batch import read_header
-from logproof.reproductions.apache_kafka import simulated
-from logproof.reproductions.apache_kafka.simulated import MOMENT, PRODUCER, await_isr, await_leader, script_with, write
-from logproof.reproductions.rounds import Round
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.servers import recovery, runner
 from logproof.systems.apache_kafka.servers.files import read_batches, read_replica
@@ -25,6 +22,16 @@ from logproof.systems.apache_kafka.servers.plan import draw_script
 from logproof.systems.apache_kafka.servers.runner import Servers
 from logproof.systems.apache_kafka.servers.script import Program, Script, ServerStep
 from logproof.systems.apache_kafka.servers.steps import Player
+from logproof.systems.reproductions.apache_kafka import simulated
+from logproof.systems.reproductions.apache_kafka.simulated import (
+    MOMENT,
+    PRODUCER,
+    await_isr,
+    await_leader,
+    script_with,
+    write,
+)
+from logproof.systems.reproductions.rounds import Round
 from tests.command_line import logproof_json
 from tests.systems.apache_kafka.servers.real_world import play_with_real_processes
 

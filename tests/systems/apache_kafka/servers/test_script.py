@@ -7,12 +7,12 @@ import msgspec
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.cli.verify_kafka import FOLDER, select_parts
-from logproof.reproductions.apache_kafka.simulated import SCRIPTS
 from logproof.specs.catalogue.guarantees import GUARANTEES
+from logproof.systems.apache_kafka.command import FOLDER, select_parts
 from logproof.systems.apache_kafka.parts import SERVERS, list_parts
 from logproof.systems.apache_kafka.servers.plan import draw_script
 from logproof.systems.apache_kafka.servers.script import API_KEYS, Action, Script
+from logproof.systems.reproductions.apache_kafka.simulated import SCRIPTS
 from logproof.systems.wire import codec
 from tests.command_line import logproof
 

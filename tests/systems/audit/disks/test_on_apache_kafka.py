@@ -6,8 +6,8 @@ from itertools import count
 
 import pytest
 
-from logproof.reports.disk_audit import lines_of
 from logproof.systems.audit.disks.audit import AuditOptions, audit_disks
+from logproof.systems.audit.disks.report import lines_of
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.library import library

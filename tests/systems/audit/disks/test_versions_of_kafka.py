@@ -8,13 +8,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from logproof.reports.disk_audit import lines_of
-from logproof.reproductions.apache_kafka import orphaned_remote_data
 from logproof.systems.audit.disks.audit import AuditOptions, audit_disks
+from logproof.systems.audit.disks.report import lines_of
 from logproof.systems.brokers.kafka_cluster import CLUSTER_ID, HEAP, run_tool
 from logproof.systems.faults.process import Service, free_ports
 from logproof.systems.kafka_client.library import Endpoint, admin_library, library, wait_for_brokers
 from logproof.systems.kafka_install import VERSION, compile_java, installed_jars, java
+from logproof.systems.reproductions.apache_kafka import orphaned_remote_data
 from tests.systems.audit.disks.test_on_apache_kafka import SETTINGS, TOPICS, write_and_read
 
 ALONE = {

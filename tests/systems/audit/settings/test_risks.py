@@ -7,8 +7,6 @@ from itertools import combinations, product
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.simulator.audits.failures import SCRIPTS, FailureRun, outcome_of
-from logproof.checkers.simulator.audits.setups import Producer, Setup
 from logproof.checkers.simulator.faults.network import cut_links
 from logproof.checkers.simulator.history.clients import acknowledged
 from logproof.checkers.simulator.network.scheduler import DELIVERY_OUTCOMES, LOST
@@ -16,6 +14,8 @@ from logproof.model.cluster.events import Elect, Fence, ShutDown
 from logproof.model.events import CLIENT, CONTROLLER
 from logproof.simulator import Isolate, Pause
 from logproof.systems.audit.settings.risks import FAILURES, failures_of, failures_survived, remedies_for
+from logproof.systems.audit.settings.setups import Producer, Setup
+from logproof.systems.formulas.failure_runs import SCRIPTS, FailureRun, outcome_of
 
 BOTH = False, True
 PRODUCERS = [

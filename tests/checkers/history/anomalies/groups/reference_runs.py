@@ -7,12 +7,12 @@ from logproof import check_history
 from logproof.checkers.simulator.bugs import PROFILES, bugs_of
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
-from logproof.checkers.simulator.recording import RecordedGroup, name_of
 from logproof.checkers.simulator.reproduce import Replay
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.events import NEVER
+from logproof.systems.workload.simulated_clients import RecordedGroup, name_of
 
 DECLARATION = {
     "process": "recorder",

@@ -10,7 +10,6 @@ from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.reference.bugs import all_bugs
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.replication.fuzzers.controller import calls
-from logproof.checkers.reference.replication.fuzzers.controller.causes import find_cause
 from logproof.checkers.reference.replication.fuzzers.controller.driver import ElectionsDriver
 from logproof.checkers.reference.replication.fuzzers.controller.reference import CONTROLLER_BUGS, ReferenceController
 from logproof.checkers.reference.replication.fuzzers.controller.world import Decision, World
@@ -20,6 +19,7 @@ from logproof.checkers.search.saved import read_choices
 from logproof.checkers.search.scripts import choices_from_script
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.model.cluster.switches import Switches
+from logproof.systems.apache_kafka.classes.controller_causes import find_cause
 
 
 def play(choices, controller):

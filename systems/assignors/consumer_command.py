@@ -1,0 +1,16 @@
+"""The command of a consumer whose assignor is checked."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True, slots=True)
+class Consumer:
+    """How to start a consumer. `topics` are created first, for one that subscribes to a pattern."""
+
+    command: tuple[str, ...]
+    environment: Mapping[str, str] = field(default_factory=dict)
+    port: int = 0
+    topics: tuple[str, ...] = ()

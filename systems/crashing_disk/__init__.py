@@ -1,0 +1,1 @@
+"""The fixture `crashing_disk`: every crash of a short program that uses files."""

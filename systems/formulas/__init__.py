@@ -1,0 +1,1 @@
+"""`logproof model`: what mathematical models say about a Kafka."""

@@ -1,0 +1,1 @@
+"""`logproof serve`, `KafkaCluster` and `KafkaContainer`: the reference cluster for real clients."""

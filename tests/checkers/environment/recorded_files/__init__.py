@@ -1,1 +1,0 @@
-"""Tests of `checkers/environment/recorded_files`."""
