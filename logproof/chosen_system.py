@@ -9,6 +9,7 @@ from typing import ParamSpec, TypeVar
 from logproof.checkers.simulator.scripted.cluster import Setup, start_reference
 from logproof.checkers.simulator.scripted.cluster import start_cluster as start_scripted_cluster
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, OTHER_SYSTEM, setting
+from logproof.outer_tools import MODES, load
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -18,9 +19,7 @@ def start_chosen_system(start_otherwise: Callable[[Setup], object], setup: Setup
     kafka = DEFAULT_KAFKA.get() if setup.kafka is None else setup.kafka
     if kafka is None:
         return start_otherwise(setup)
-    from logproof.systems.apache_kafka.scenarios.stage import stage_for  # noqa: PLC0415 - see the module
-
-    return stage_for(str(kafka)).start(setup)
+    return load(MODES["start_cluster(kafka=...)"])(str(kafka)).start(setup)
 
 
 def with_kafka(start: Callable[P, T]) -> Callable[P, T]:

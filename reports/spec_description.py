@@ -7,16 +7,14 @@ import inspect
 import linecache
 import sys
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from types import FunctionType
 from typing import Any
 
-from logproof.specs.contract_situations import Situation
+from logproof.checkers.host.definitions import definition_of
 from logproof.specs.language import Array, Bag, Bool, ElementOf, Id, Int, Maybe, Nested, OneOf, Record, Seq, SetOf, Spec
 from logproof.specs.language.rebinding import outer_value
 from logproof.specs.language.schema import is_record
-from logproof.systems.traces.contracts.catalogue import NEEDS_ALL_PARAMETERS, OTHER_ACTIONS, Contract, contract_of
-from logproof.systems.traces.reads import definition_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,34 +111,6 @@ def describe_action(function: Callable[..., Any], name: str = "") -> ActionDescr
     parameters = {name: type_text(domain) for name, domain in getattr(function, "domains", {}).items()}
     refusals = tuple(dict.fromkeys(refusals_of(function)))
     return ActionDescription(name or function.__name__, parameters, one_line(inspect.getdoc(function)), refusals)
-
-
-def actions_of(spec: Spec) -> list[ActionDescription]:
-    described = {action.__name__: describe_action(action) for action in spec.actions}
-    contract = contract_of(spec)
-    if contract is None:
-        return list(described.values())
-    described = {name: described[name] for name in contract.guards}
-    for name in contract.optional:
-        if name not in described:
-            described[name] = ActionDescription(name, {}, OTHER_ACTIONS[name], ())
-    return [as_in_traces(action, contract) for action in described.values()]
-
-
-def as_in_traces(action: ActionDescription, contract: Contract) -> ActionDescription:
-    """An action of a contract, with its optional parameters and its rules."""
-    domains = contract.optional.get(action.name, {})
-    prefix = "" if action.name in NEEDS_ALL_PARAMETERS else "optional "
-    optional = {name: prefix + type_text(domain) for name, domain in domains.items()}
-    refusals = tuple(
-        f"{rule.label} ({', '.join(rule.guarantees)}): {rule.refusal}" for rule in contract.rules_of(action.name)
-    )
-    return replace(action, parameters=action.parameters | optional, refusals=refusals)
-
-
-def situations_in(spec: Spec) -> list[Situation]:
-    contract = contract_of(spec)
-    return [] if contract is None else contract.situations
 
 
 def introduction_of(spec: Spec) -> list[str]:

@@ -1,4 +1,38 @@
-"""Systems under test: how one is described, how it is driven with a workload and faults, and how a history is recorded.
+"""The outer tools, one folder each, and what they share. To read the core, skip this package.
 
-To test your own system, implement the interface in `systems.system`. `systems.workload.record` records its history.
+The core imports nothing from here: `logproof.outer_tools` has the tables by which it finds a tool. In a tool's folder,
+`command` is its command, `report` its output, `plugin` its pytest fixtures, `assertion` its function for tests, and
+`example/` what `logproof init` writes.
+
+The tools:
+
+    apache_kafka    `verify --kafka` and `start_cluster(kafka=...)`; its `group_coordinator` also has `groups`
+    applications    `app`
+    assignors       `assignor`
+    audit           `audit`
+    blackbox        `verify --start` and `verify --bootstrap`
+    crashing_disk   the fixture `crashing_disk`
+    formulas        `model`
+    in_step         `assert_in_step`, `state_machine` and `program_adapter`
+    interleave      the marker `interleave`
+    nodes           the fixture `nodes`
+    processes       the fixture `processes`
+    record          `record`, `recipes` and `systems`
+    reproductions   `findings --reproduce`
+    serve           `serve`, the fixture `kafka_cluster`, and `KafkaContainer`
+    traces          `check --spec`, and the fixture `trace`
+
+What they share:
+
+    brokers, kafka_install   real brokers, and the jars of Apache Kafka
+    event_loop, jvm          Python and Java programs in virtual time
+    faults                   faults of real processes and connections
+    kafka_client             clients for any broker
+    recorded_files           what a Python program does to its files
+    schema_registry          a schema registry, and Avro
+    system, workload         the interface of a system that can be recorded, and what its clients do
+    wire                     the reference cluster behind Kafka's protocol
+
+The classes of four fixtures are in `logproof/testing/`, where the manual names them: `crashing_disk`, `kafka_cluster`,
+`nodes.fixture` and `recorded_trace`.
 """

@@ -27,6 +27,10 @@ SOURCES_OF_TESTS = {
     "tests/cli": ("logproof/cli/",),
     "tests/testing": ("logproof/testing/",),
     "tests/systems/reproductions": ("systems/reproductions/", "docs/findings/"),
+    **{
+        f"tests/systems/{tool}": (f"systems/{tool}/", "logproof/testing/")
+        for tool in ("crashing_disk", "nodes", "serve", "traces")  # the class of their fixture is there
+    },
     "tests/guarantees": ("model/", "specs/", "checkers/"),
     "tests/mutation": ("model/", "checkers/reference/", "checkers/simulator/", "checkers/oracle/"),
 }
@@ -82,7 +86,8 @@ def area_of(test):
     file = test.partition("::")[0]
     folders = Path(file).parent.parts
     mirrored = ("/".join(folders[1:3]) + "/",) if len(folders) > 1 else ()
-    return file, *SOURCES_OF_TESTS.get("/".join(folders[:2]), mirrored)
+    listed = SOURCES_OF_TESTS.get("/".join(folders[:3])) or SOURCES_OF_TESTS.get("/".join(folders[:2]))
+    return file, *(listed or mirrored)
 
 
 def parse_shard(text):

@@ -16,8 +16,8 @@ ROOT = Path(__file__).parents[1]
 PACKAGES = ("logproof", "reports", "systems", "checkers", "specs", "model")
 FUNCTION_LINES_MAX = 45
 EXAMPLES = {
-    Path("logproof/testing", name)
-    for name in ("replicated_log", "kafka_worker", "own_assignor", "own_implementation", "own_scenarios")
+    *(Path("logproof/testing", name) for name in ("replicated_log", "own_scenarios")),
+    *(Path("systems", tool, "example") for tool in ("applications", "assignors", "nodes")),
 }
 """Projects as a user would write them, which import what users import."""
 TESTS_OF_THE_WHOLE = set(map(Path, ("", "benchmarks", "guarantees", "guarantees/conformance", "mutation", "released")))

@@ -1,4 +1,7 @@
-"""Finds the user's own lines in a stack, and in the tasks of an event loop."""
+"""Finds the user's own lines in a stack, and in the tasks of an event loop.
+
+The Python of an application loads this module, so it imports only the standard library.
+"""
 
 from __future__ import annotations
 

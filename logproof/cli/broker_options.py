@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.kafka_client.command_config import add_command_config
+from logproof.cli.options import add_command_config
 
 OPTIONS_THAT_NEED_A_BROKER: Final = "nodes in_memory patience command_config strict expected_failures scripts"
 SCRIPTS: Final = Path("logproof-scripts")

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
+
+from logproof.outer_tools import COMMANDS as OUTER_COMMANDS
+from logproof.outer_tools import load
 
 GROUPS: Final[Mapping[str, Mapping[str, str]]] = {
     "the suite": {
@@ -35,7 +38,6 @@ GROUPS: Final[Mapping[str, Mapping[str, str]]] = {
 }
 """The commands with their help texts."""
 COMMANDS: Final = {name: text for group in GROUPS.values() for name, text in group.items()}
-"""A command is the module of the same name, which is imported only when needed."""
 
 EXAMPLES: Final = """\
 app --input in --output out --promise at-least-once -- python worker.py
@@ -159,3 +161,8 @@ ROLES: Final[Mapping[str, Role]] = {
     "serves": Role(ExitCodes(success=None, failure=None, no_verdict="the cluster has failed"), ("serve",)),
 }  # fmt: skip
 OTHER_CODES: Final = "Bad input and errors always give 2, and Ctrl-C gives 130."
+
+
+def module_of(command: str) -> Any:
+    """Import the module of a command. One of the core is in this package, under the command's name."""
+    return load(OUTER_COMMANDS.get(command, f"logproof.cli.{command}"))

@@ -39,13 +39,14 @@ from logproof.cli.help_text import Values
 from logproof.cli.options import add_flag, add_list, add_number, add_output, add_verbose
 from logproof.cli.report import Report, emit
 from logproof.cli.spec_arguments import parse_bound
+from logproof.cli.trace_options import add_trace_arguments, refuse_other_options, refuse_trace_options
 from logproof.cli.units import size
+from logproof.outer_tools import MODES, load
 from logproof.reports.history_verdict.json_form import SHOWN_JSON, as_json, losses_in
 from logproof.reports.history_verdict.progress import read_progress
 from logproof.reports.history_verdict.text import SHOWN, page_headline, remarks, report
 from logproof.specs.catalogue import NAMES
-from logproof.systems.traces.command import add_trace_arguments, refuse_other_options, refuse_trace_options, run_trace
-from logproof.systems.traces.results import TRIES_MAX
+from logproof.trace_limit import TRIES_MAX
 
 CORES_MAX = 12
 """The largest number of contradictions that are searched for each model, for a page or with --verbose."""
@@ -157,7 +158,7 @@ def run(arguments: Namespace) -> int:
         own_options = ArgumentParser()
         add(own_options)
         refuse_other_options(arguments, own_options)
-        return run_trace(arguments)
+        return int(load(MODES["check --spec"])(arguments))
     refuse_trace_options(arguments)
     if arguments.max_steps is None:
         arguments.max_steps = STEPS_MAX

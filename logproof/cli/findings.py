@@ -23,6 +23,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.cli.bugs import command_for
 from logproof.cli.options import add_flag, add_number, add_output, refuse_unknown
 from logproof.cli.report import Report, emit
+from logproof.outer_tools import MODES, load
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery.variants import counterexample_of
 from logproof.specs.catalogue.findings import FINDINGS, BugReport, unlinked
@@ -73,9 +74,7 @@ def run(arguments: Namespace) -> int:
     refuse_unknown("findings", arguments.name, findings)
     finding = findings[arguments.name]
     if arguments.reproduce:
-        from logproof.systems.reproductions.command import show_on_cluster  # noqa: PLC0415 - --help starts without
-
-        return show_on_cluster(finding, arguments)
+        return int(load(MODES["findings --reproduce"])(finding, arguments))
     report = Report(
         lines=lambda: text_page(finding) if arguments.html is None else (),
         json=lambda: as_json(finding),

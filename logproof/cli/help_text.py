@@ -5,11 +5,10 @@ from __future__ import annotations
 import re
 from argparse import Action, ArgumentError, ArgumentParser, HelpFormatter
 from collections.abc import Iterator, Mapping
-from importlib import import_module
 from textwrap import TextWrapper
 from typing import Any
 
-from logproof.cli.catalogue import COMMANDS, EXAMPLES, GROUPS, OTHER_CODES, ROLES
+from logproof.cli.catalogue import COMMANDS, EXAMPLES, GROUPS, OTHER_CODES, ROLES, module_of
 from logproof.specs.language.nearest_names import hint_for
 
 COLOUR_CODE = re.compile(r"\x1b\[[\d;]*m")
@@ -86,7 +85,7 @@ def describe(name: str) -> Iterator[str]:
 
 def values_of(name: str) -> Values:
     command, _, subcommand = name.partition(" ")
-    module = import_module(f"logproof.cli.{command}")
+    module = module_of(command)
     return dict(module.values(subcommand)) if hasattr(module, "values") else {}
 
 

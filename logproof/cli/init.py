@@ -17,14 +17,15 @@ import logproof.testing
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.report import Report, emit
+from logproof.outer_tools import EXAMPLES, load
 
 EXAMPLE = Path(logproof.testing.__file__).parent / "replicated_log"
 FILES = ("replicated_log.py", "replicated_log_spec.py", "test_replicated_log.py")
-APPLICATION = EXAMPLE.with_name("kafka_worker")
+APPLICATION = Path(load(EXAMPLES["app"]).__file__).with_name("example")
 APPLICATION_FILES = ("worker.py", "test_worker.py")
-ASSIGNOR = EXAMPLE.with_name("own_assignor")
+ASSIGNOR = Path(load(EXAMPLES["assignor"]).__file__).with_name("example")
 ASSIGNOR_FILES = ("assignor.py", "test_assignor.py")
-IMPLEMENTATION = EXAMPLE.with_name("own_implementation")
+IMPLEMENTATION = Path(load(EXAMPLES["implementation"]).__file__).with_name("example")
 IMPLEMENTATION_FILES = ("mini_kafka.py", "test_mini_kafka.py")
 SCENARIOS = EXAMPLE.with_name("own_scenarios")
 SCENARIO_FILES = ("test_scenarios.py",)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from argparse import Action, ArgumentParser, Namespace, _ActionsContainer
+from argparse import Action, ArgumentParser, Namespace, _ActionsContainer, _ArgumentGroup
 from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any
@@ -67,3 +67,9 @@ def refuse_unknown(option: str, name: str | None, known: Collection[str], more: 
     if name is not None and name not in known:
         hint = hint_for(name, known, f"choose from {', '.join(known) or 'none'}{more}")
         raise UserError(f"{option} {name}: {hint}")
+
+
+def add_command_config(parser: ArgumentParser | _ArgumentGroup) -> None:
+    """Declare the option, which Kafka's tools have under the same name."""
+    text = "SASL and TLS, as properties of Java's client or librdkafka"
+    parser.add_argument("--command-config", type=Path, metavar="FILE", help=text)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from argparse import Namespace
 from functools import partial
-from pathlib import Path
 from shlex import quote
 
 from logproof.checkers.host.files.atomic_write import write_atomically
@@ -19,6 +18,7 @@ from logproof.checkers.simulator.story import Story
 from logproof.checkers.verify.subjects import SUBJECTS
 from logproof.cli.debugger import debug_in_model
 from logproof.cli.report import Report, emit, no_verdict, print_text
+from logproof.outer_tools import FORMATS, load
 from logproof.reports.pages.run_page import run_page, run_svg
 
 REPLAY_COMMANDS = {
@@ -38,9 +38,7 @@ def replay_choices(node: Node, arguments: Namespace) -> int:
         story_to_draw(Outcome(), node, arguments)
         return show_stored_story(saved, f"{node.file}: is a run of your own code; repeat it with {command}", arguments)
     if saved.fuzzer.text().startswith("kafka-"):
-        from logproof.systems.apache_kafka.command import saved_subject  # noqa: PLC0415 - other runs replay without it
-
-        with saved_subject(saved, arguments.kafka) as subject:
+        with load(FORMATS["kafka-PART"])(saved, arguments.kafka) as subject:
             return replay_subject(subject, saved, node, arguments)
     return replay_subject(fuzzer_of(saved, SUBJECTS), saved, node, arguments)
 
@@ -91,14 +89,3 @@ def show_stored_story(saved: SavedChoices, reason: str, arguments: Namespace) ->
     story = map(printable, saved.story) if arguments.verbose else end_of_story(saved.story)
     print_text(arguments, f"when it was saved, this run violated {printable(saved.broken)}:", *story, "")
     return emit(no_verdict(reason), arguments)
-
-
-def show_scenario(path: Path, arguments: Namespace) -> int:
-    """Print the faults of a scenario of `logproof app`. It never stores the command of its application. Returns 2."""
-    from logproof.systems.applications.scenario_file import load_scenario  # noqa: PLC0415 - it needs the extra `wire`
-
-    _, script = load_scenario(path)
-    rounds = (f"  round {number}: {fault}" for number, faults in enumerate(script.rounds, 1) for fault in faults)
-    print_text(arguments, "the faults of this scenario:", *map(printable, rounds), "")
-    advice = "repeat it with `logproof app --scenario FILE`, followed by -- and the command of the application"
-    return emit(no_verdict(f"{path}: is a scenario for your own code; {advice}"), arguments)

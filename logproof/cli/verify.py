@@ -44,6 +44,7 @@ from logproof.cli.report import Report, emit, print_text, render
 from logproof.cli.verify_output import publish
 from logproof.cli.verify_selection import checks_for, select_guarantees
 from logproof.cli.verify_shards import merged_results, verify_shard
+from logproof.outer_tools import MODES, load
 from logproof.reports.evidence.advice import advice_lines
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.github import annotate_advice
@@ -129,13 +130,9 @@ def run(arguments: Namespace) -> int:
         return emit(list_guarantees(ids), arguments)
     refuse_contradictions(arguments)
     if arguments.kafka is not None:
-        from logproof.systems.apache_kafka.command import verify_kafka  # noqa: PLC0415 - --help starts without
-
-        return verify_kafka(arguments, ids)
+        return int(load(MODES["verify --kafka"])(arguments, ids))
     if broker.is_named(arguments):
-        from logproof.systems.blackbox.command import verify_broker  # noqa: PLC0415 - it needs the extra `wire`
-
-        return verify_broker(arguments, ids)
+        return int(load(MODES["verify --start"])(arguments, ids))
     return verify_reference(arguments, ids)
 
 

@@ -48,11 +48,11 @@ from logproof.checkers.history.logs.producers import PRODUCER_NAME
 from logproof.checkers.history.models.model_choice import LOG, OFFSETS
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.host.places import calling_line
+from logproof.checkers.host.watched_world import watching
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.reports.history_verdict.json_form import doubts
 from logproof.specs.language import Spec
-from logproof.systems.event_loop.escapes import watching
 from logproof.testing.call_values import Invocation, encode_if_possible, invocation_of, plain_value, return_result
 from logproof.testing.history_message import (
     check_command,

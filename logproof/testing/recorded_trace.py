@@ -11,21 +11,22 @@ from typing import Any
 
 import msgspec
 
-from logproof.api import as_names, trace_instances
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.watched_world import watching
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance
-from logproof.systems.event_loop.escapes import watching
+from logproof.systems.traces.api import as_names, trace_instances
 from logproof.systems.traces.check import check_logged, unmet_requirements
 from logproof.systems.traces.contracts.coverage import IDLE, requirable_names
 from logproof.systems.traces.lines import Line, as_logged
 from logproof.systems.traces.notes import TraceNotes
 from logproof.systems.traces.reading.files import read_steps
 from logproof.systems.traces.report import trace_lines
-from logproof.systems.traces.results import TRIES_MAX, TraceOptions, TraceResult
+from logproof.systems.traces.results import TraceOptions, TraceResult
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.message import subject_of
 from logproof.testing.recorded_history import NothingExamined
+from logproof.trace_limit import TRIES_MAX
 
 
 class RecordedTrace:

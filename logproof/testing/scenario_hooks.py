@@ -21,6 +21,7 @@ from logproof.checkers.simulator.scripted.surroundings import (
     TEST_NAME,
     setting,
 )
+from logproof.outer_tools import MODES, load
 from logproof.testing.kept_files import name_of_file, shorten_path
 from logproof.testing.plugin_names import attribute_of, option_of
 
@@ -43,7 +44,7 @@ class ScenarioHooks:
     def pytest_sessionstart(self, session: pytest.Session) -> None:
         kafka = session.config.getoption(KAFKA, None)
         if kafka is not None and not session.config.option.collectonly:
-            self._kafka = checked_build(kafka)
+            self._kafka = load(MODES["pytest --kafka"])(kafka)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
@@ -101,20 +102,6 @@ class ScenarioHooks:
             for text in texts:
                 for line in text.splitlines():
                     terminalreporter.write_line(f"logproof: {report.nodeid}: {line}")
-
-
-def checked_build(kafka: str) -> str:
-    """A version, or an absolute path. Raises pytest.UsageError if there is no such build, or no Java."""
-    from logproof.checkers.results.verdict import UserError  # noqa: PLC0415 - see the class
-    from logproof.systems.apache_kafka.classes.build import find_build  # noqa: PLC0415 - see the class
-    from logproof.systems.kafka_install import java  # noqa: PLC0415 - see the class
-
-    try:
-        build = find_build(kafka)
-        java()
-    except UserError as error:
-        raise pytest.UsageError(f"--kafka {kafka}: {error}") from None
-    return build.argument
 
 
 def file_in_cache(item: pytest.Item) -> Path:

@@ -15,7 +15,7 @@ from functools import cache
 from hashlib import sha256
 from pathlib import Path
 
-from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from jinja2 import Environment, FileSystemLoader, StrictUndefined, Template
 from markupsafe import Markup
 
 FOLDER = Path(__file__).parent
@@ -26,10 +26,10 @@ SCRIPTS = ("frame.js",)
 
 
 def render_page(
-    template: str,
+    template: str | Path,
     title: str,
     *,
-    styles: Sequence[str] = (),
+    styles: Sequence[str | Path] = (),
     scripts: Sequence[str] = (),
     data: object = None,
     **values: object,
@@ -37,21 +37,25 @@ def render_page(
     """Render a template of `templates/` with some values. The result is to be saved as UTF-8.
 
     `styles` and `scripts` name files of `assets/`. `data` is embedded as JSON for the scripts, if it is not None.
+    An outer tool gives the absolute paths of its own template and styles.
     """
     sources = [read_asset(name) for name in (*SCRIPTS, *scripts)]
-    text = (
-        environment()
-        .get_template(template)
-        .render(
-            title=title,
-            policy=security_policy(sources),
-            styles=Markup("".join(map(read_asset, (*STYLES, *styles)))),  # noqa: S704 - our own file
-            scripts=[Markup(source) for source in sources],  # noqa: S704 - our own files
-            data=data,
-            **values,
-        )
+    text = load_template(template).render(
+        title=title,
+        policy=security_policy(sources),
+        styles=Markup("".join(map(read_asset, (*STYLES, *styles)))),  # noqa: S704 - our own file
+        scripts=[Markup(source) for source in sources],  # noqa: S704 - our own files
+        data=data,
+        **values,
     )
     return text.encode("utf-8", "replace").decode("utf-8")  # lone surrogates could not be saved
+
+
+@cache
+def load_template(template: str | Path) -> Template:
+    if isinstance(template, Path):
+        return environment().from_string(template.read_text(encoding="utf-8"))
+    return environment().get_template(template)
 
 
 @cache
@@ -68,7 +72,7 @@ def environment() -> Environment:
     return templates
 
 
-def read_asset(name: str) -> str:
+def read_asset(name: str | Path) -> str:
     """The text of a style sheet or script of ours."""
     return (FOLDER / "assets" / name).read_text(encoding="utf-8")
 

@@ -17,6 +17,7 @@ from logproof.checkers.search.seeds import FailingRun, Totals
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.survey import Survey
 from logproof.checkers.search.table import version_of_checks
+from logproof.systems import event_loop
 from logproof.systems.apache_kafka.classes.assumptions import ASSUMPTIONS
 from logproof.systems.apache_kafka.classes.brokers.logs import FINAL
 from logproof.systems.apache_kafka.classes.brokers.losses import FORGOTTEN_EXPANSION
@@ -29,7 +30,7 @@ from logproof.systems.apache_kafka.scenarios.scene_search import SceneSearch
 
 PREFIX: Final = "kafka-"
 """Begins the name of a part in a saved run."""
-FOLDER_OF_RUNS: Final = Path(__file__).parent
+FOLDERS_OF_RUNS: Final = Path(__file__).parent, Path(event_loop.__file__).parent
 """The code that turns choices into a run, besides `checkers/` and `specs/`."""
 NAMED_LATER: Final = frozenset({UNDISCLOSED, FORGOTTEN_EXPANSION})
 """The known faults that release 0.7.0 has reported as new. Its files have no finding for them."""
@@ -77,7 +78,8 @@ def subject_of(part: Part, build: KafkaBuild, run: Run, wanted: FailureKind) -> 
 
 
 def digest_of_drivers() -> str:
-    files = (file for file in sorted(FOLDER_OF_RUNS.rglob("*")) if file.suffix in {".py", ".java", ".toml"})
+    paths = (path for folder in FOLDERS_OF_RUNS for path in sorted(folder.rglob("*")))
+    files = (file for file in paths if file.suffix in {".py", ".java", ".toml"})
     return digest_of((version_of_checks().encode(), *(file.read_bytes() for file in files)))
 
 

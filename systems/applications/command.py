@@ -20,7 +20,7 @@ from logproof.systems.applications.application import EXPECTATIONS, PROMISES, Ap
 from logproof.systems.applications.process import printed_effects
 from logproof.systems.applications.records import read_lines, with_input
 from logproof.systems.schema_registry.avro import read_schemas
-from logproof.systems.serve.command import topic_in
+from logproof.systems.wire.topic_option import topic_in
 
 if TYPE_CHECKING:
     from logproof.systems.applications.faults import Script

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 from typing import Any, Final
 
 from logproof.checkers.results.printable import printable, printable_lines
@@ -174,9 +175,9 @@ def as_page(search: Search, command: str = "") -> str:
     shown = shown_outcome(search)
     result = as_json(search)
     return render_page(
-        "application.html",
+        Path(__file__).with_name("application.html"),
         headline(search),
-        styles=("application.css",),
+        styles=(Path(__file__).with_name("application.css"),),
         **{name: result[name] for name in ("verdict", "violation", "other_violations", "notes", "output")},
         repetition=repetition(search.findings[0]) if search.findings else "",
         scope=search.scope,

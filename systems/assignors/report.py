@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from textwrap import shorten
 from typing import Any, Final
 
@@ -82,7 +83,7 @@ class AssignorReport:
         from logproof.reports.pages.page import render_page  # noqa: PLC0415 - few need pages
 
         return render_page(
-            "assignor.html",
+            Path(__file__).with_name("assignor.html"),
             self.result.name,
             verdict=self.result.verdict,
             promises=self._promises(),

@@ -18,12 +18,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from logproof.checkers.results.scope import NotExamined, Scope
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.help_text import Values
-from logproof.cli.options import add_flag, add_list, add_number, add_output, refuse_unknown
+from logproof.cli.options import add_command_config, add_flag, add_list, add_number, add_output, refuse_unknown
 from logproof.cli.report import Report, emit, shows_text
 from logproof.cli.terminal import print_command
 from logproof.systems.audit.repository.paths import RENDERED, RENDERED_BYTES_MAX, is_repository
 from logproof.systems.audit.settings.setups import HARMS
-from logproof.systems.kafka_client.command_config import add_command_config, connection_settings
+from logproof.systems.kafka_client.command_config import connection_settings
 
 if TYPE_CHECKING:
     from logproof.systems.audit.repository.options import Exclusion

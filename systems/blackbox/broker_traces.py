@@ -8,13 +8,13 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from logproof.api import trace_instances
 from logproof.checkers.host.files.atomic_write import explained_errors
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.blackbox.expected import NOT_CHECKED, TRACE, Entry, Expected
 from logproof.systems.blackbox.suite import Verdict
 from logproof.systems.faults.node_traces import NodeTrace
+from logproof.systems.traces.api import trace_instances
 from logproof.systems.traces.check import check_logged
 from logproof.systems.traces.reading.files import read_files
 from logproof.systems.traces.report import trace_lines

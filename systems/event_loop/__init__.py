@@ -4,5 +4,6 @@ A `world` has the time and the choices of one process. Its `loop` has a `network
 `replacements` makes Python's clocks, random numbers, locks and `sqlite` follow the world, and `escapes` notices what
 leaves it.
 
-These modules import only the standard library and each other, since the Python of an application loads them.
+The Python of an application loads these modules. So they import only the standard library, each other, and `places` and
+`watched_world` of `checkers/host/`.
 """

@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Any, Final
 
 from logproof.checkers.host.places import is_users_frame
-from logproof.systems.event_loop.escapes import WATCHED
+from logproof.checkers.host.watched_world import WATCHED
 from logproof.systems.event_loop.threads import is_locked, take_lock
 from logproof.systems.event_loop.type_methods import replace_methods
 from logproof.systems.event_loop.world import World

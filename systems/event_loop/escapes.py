@@ -14,6 +14,7 @@ from types import FrameType
 from typing import Any, Final, NoReturn
 
 from logproof.checkers.host.places import describe_place
+from logproof.checkers.host.watched_world import WATCHED
 from logproof.systems.event_loop import stalls
 from logproof.systems.event_loop.world import World
 
@@ -29,15 +30,6 @@ ESCAPING_EVENTS: Final = {
 """Python's audit events. Each is raised before the call has any effect."""
 
 
-class Watched(threading.local):
-    """The world whose code a thread runs now."""
-
-    world: World | None = None
-
-
-WATCHED: Final = Watched()
-
-
 def escape(world: World, action: str, frame: FrameType | None = None) -> NoReturn:
     """End a run in which the program does something that is not simulated, by default in the calling frame."""
     world.give_up(describe_escape(action, frame))
@@ -45,17 +37,6 @@ def escape(world: World, action: str, frame: FrameType | None = None) -> NoRetur
 
 def describe_escape(action: str, frame: FrameType | None = None) -> str:
     return f"it leaves the simulation, since it {action}{describe_place(frame)}"
-
-
-@contextmanager
-def watching(world: World | None) -> Iterator[None]:
-    """Within this context, the code of this thread belongs to a world, or to none."""
-    before = WATCHED.world
-    WATCHED.world = world
-    try:
-        yield
-    finally:
-        WATCHED.world = before
 
 
 @cache

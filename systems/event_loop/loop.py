@@ -26,7 +26,8 @@ from math import inf
 from threading import get_ident
 from typing import IO, Any, Final, NoReturn
 
-from logproof.systems.event_loop.escapes import WATCHED, describe_escape, escape
+from logproof.checkers.host.watched_world import WATCHED
+from logproof.systems.event_loop.escapes import describe_escape, escape
 from logproof.systems.event_loop.executor import DEFAULT_WORKERS
 from logproof.systems.event_loop.hosts import advice_for, look_up
 from logproof.systems.event_loop.network import (

@@ -22,16 +22,10 @@ from functools import partial
 from types import ModuleType
 from typing import Any, Final
 
+from logproof.checkers.host.watched_world import WATCHED, watching
 from logproof.systems.event_loop import sqlite
 from logproof.systems.event_loop.early_locks import free_early_locks, simulate_early_locks
-from logproof.systems.event_loop.escapes import (
-    LIBRDKAFKA,
-    WATCHED,
-    escape,
-    install_audit_hook,
-    limit_stalls,
-    watching,
-)
+from logproof.systems.event_loop.escapes import LIBRDKAFKA, escape, install_audit_hook, limit_stalls
 from logproof.systems.event_loop.hosts import look_up
 from logproof.systems.event_loop.loop import VirtualLoop
 from logproof.systems.event_loop.own_tasks import REAL_TASK, TaskStandIn

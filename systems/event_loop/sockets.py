@@ -7,7 +7,8 @@ import socket
 from typing import Any, Final
 from weakref import finalize
 
-from logproof.systems.event_loop.escapes import WATCHED, escape
+from logproof.checkers.host.watched_world import WATCHED
+from logproof.systems.event_loop.escapes import escape
 
 HOST: Final = "127.0.0.1"
 

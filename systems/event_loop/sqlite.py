@@ -11,7 +11,7 @@ from functools import cache, partial
 from types import TracebackType
 from typing import Any, Final, Literal
 
-from logproof.systems.event_loop.escapes import WATCHED
+from logproof.checkers.host.watched_world import WATCHED
 from logproof.systems.event_loop.world import World
 
 REAL_CONNECT: Final = sqlite3.connect

@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 from math import inf
 from typing import Any, Final
 
+from logproof.checkers.host.watched_world import WATCHED, watching
 from logproof.systems.event_loop import executor
-from logproof.systems.event_loop.escapes import WATCHED, watching
 from logproof.systems.event_loop.threads import REAL_JOIN, Lock, threads_of
 from logproof.systems.event_loop.world import World
 

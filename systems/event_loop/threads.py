@@ -19,7 +19,8 @@ from types import FrameType
 from typing import Any, Final
 
 from logproof.checkers.host.places import calling_line, is_users_frame
-from logproof.systems.event_loop.escapes import WATCHED, escape, watching
+from logproof.checkers.host.watched_world import WATCHED, watching
+from logproof.systems.event_loop.escapes import escape
 from logproof.systems.event_loop.stalls import STALL_SECONDS, PollingClock, StallClock
 from logproof.systems.event_loop.world import PAUSES, NoVerdict, World
 

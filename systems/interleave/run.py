@@ -20,7 +20,8 @@ from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.formats.method_calls import CALL, without_tags
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.host.places import describe_line, is_users_frame, waiting_line, waiting_tasks
-from logproof.systems.event_loop.escapes import open_sockets, refuse_new_sockets, watching
+from logproof.checkers.host.watched_world import watching
+from logproof.systems.event_loop.escapes import open_sockets, refuse_new_sockets
 from logproof.systems.event_loop.loop import VirtualLoop
 from logproof.systems.event_loop.network import Network
 from logproof.systems.event_loop.own_tasks import rename_own_task
@@ -250,12 +251,7 @@ class Run:
 
     def _new_nodes(self) -> object:
         with watching(None):
-            from logproof.systems.nodes import (
-                connections,  # noqa: PLC0415
-                crash_points,  # noqa: PLC0415
-                disks,  # noqa: PLC0415
-                faults,  # noqa: PLC0415
-            )
+            from logproof.systems.nodes import connections, crash_points, disks, faults  # noqa: PLC0415
             from logproof.testing.nodes import fixture  # noqa: PLC0415
 
         router = connections.Router(self._loop, self._choices, self._note, partial(self._note, is_fault=True))

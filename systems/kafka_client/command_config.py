@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from argparse import ArgumentParser, _ArgumentGroup
 from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -11,15 +10,9 @@ if TYPE_CHECKING:
     from logproof.systems.kafka_client.properties import Properties
 
 
-def add_command_config(parser: ArgumentParser | _ArgumentGroup) -> None:
-    """Declare the option, which Kafka's tools have under the same name."""
-    text = "SASL and TLS, as properties of Java's client or librdkafka"
-    parser.add_argument("--command-config", type=Path, metavar="FILE", help=text)
-
-
 def connection_settings(file: Path | None, clients: Iterable[Properties] = ()) -> dict[str, str]:
     """The settings of librdkafka from a file, or else from the first client that has any. Raises UserError."""
-    from logproof.systems.audit.settings.clients import read_properties  # noqa: PLC0415 - --help starts without
+    from logproof.systems.kafka_client.properties import read_properties  # noqa: PLC0415 - --help starts without
     from logproof.systems.kafka_client.security import has_security, security_settings  # noqa: PLC0415
 
     if file:

@@ -18,6 +18,25 @@ BLANKS: Final = " \t\f\xa0"
 ENTRY: Final = re.compile(rf"((?:\\.|[^\\=:{BLANKS}])*)[{BLANKS}]*[=:]?[{BLANKS}]*(.*)", re.DOTALL)
 ESCAPE: Final = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
 CONTROLS: Final[Mapping[str, str]] = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
+JAVA_SETTING: Final = re.compile(
+    r"(key|value)\.(de)?serializer|sasl\.jaas\.config|ssl\.truststore\..*|ssl\.keystore\.(type|key|certificate\.chain)"
+    r"|buffer\.memory|max\.block\.ms|max\.poll\.records|max\.request\.size"
+)
+LIBRDKAFKA_SETTING: Final = re.compile(
+    r"request\.required\.acks|message\.(send\.max\.retries|timeout\.ms|max\.bytes)|max\.in\.flight|queue\.buffering\..*"
+    r"|sasl\.(username|password|mechanisms|oauthbearer\.method)|ssl\.(ca|certificate|key)\.(location|pem)"
+    r"|metadata\.broker\.list|batch\.num\.messages|compression\.codec|https\.ca\.(location|pem)|enabled_events"
+    r"|statistics\.interval\.ms|log\.(queue|thread\.name|connection\.close)|topic\.(metadata\..*|blacklist)|queued\..*"
+    r"|broker\.(address\..*|version\.fallback)|api\.version\..*|socket\.(keepalive\.enable|nagle\.disable|timeout\.ms)"
+    r"|socket\.(max\.fails|(send|receive)\.buffer\.bytes)|(message\.copy|receive\.message)\.max\.bytes|builtin\.features"
+    r"|enable\.(gapless\.guarantee|partition\.eof|auto\.offset\.store|ssl\.certificate\.verification)|queuing\.strategy"
+    r"|sticky\.partitioning\.linger\.ms|delivery\.report\.only\.error|plugin\.library\.paths|offset\.store\..*"
+    r"|coordinator\.query\.interval\.ms|internal\.termination\.signal|produce\.offset\.report|consume\.callback\..*"
+)
+PYTHON_SETTING: Final = re.compile(
+    r"(bootstrap|enable|security|sasl|ssl|max|transactional|linger|client|group)_[a-z_]+"
+)
+ANY_SETTING: Final = re.compile(r"acks|retries|[a-z]+([._][a-z]+)+")
 WORD: Final = re.compile(r"[\w.${}'\"-]{0,40}")
 
 
@@ -106,3 +125,22 @@ def unescape(text: str) -> str:
     plain = ESCAPE.sub(character, text)
     # Java escapes some characters as two surrogates, which the round trip joins.
     return plain.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+
+
+def read_properties(path: Path, library: str | None = None) -> tuple[Properties, str | None]:
+    """The settings in a file, and the library: that which is given, or else the one whose names it has, if any."""
+    text = read_text(path)
+    properties = parse_properties(text, str(path))
+    if not any(ANY_SETTING.fullmatch(name) for name in properties):
+        raise UserError(f"{path}: has no setting of a Kafka client; it must have lines such as acks=all")
+    marks = {"java": JAVA_SETTING, "librdkafka": LIBRDKAFKA_SETTING, "kafka-python": PYTHON_SETTING}
+    matching = [name for name, mark in marks.items() if any(map(mark.fullmatch, properties))]
+    if library is None and len(matching) > 1:
+        raise UserError(
+            f"{path}: has names of {' and of '.join(matching)}; say who reads it, as in {matching[0]}:{path}"
+        )
+    library = library or next(iter(matching), None)
+    is_java = library is None or library.startswith("java")
+    if not is_java:
+        properties = parse_properties(text, str(path), has_escapes=False)
+    return properties, library

@@ -10,8 +10,8 @@ from typing import Final
 
 from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.environment.disk.medium import Journal, Medium, NameOrder
+from logproof.checkers.host.watched_world import watching
 from logproof.checkers.simulator.faults.nodes import Loss
-from logproof.systems.event_loop.escapes import watching
 from logproof.systems.nodes.crash_points import CrashPoints, Operation
 from logproof.systems.nodes.process import PROCESS
 from logproof.systems.recorded_files.calls import recording

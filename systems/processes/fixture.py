@@ -11,7 +11,6 @@ from math import inf
 from pathlib import Path
 from typing import Final
 
-from logproof.api import as_names, trace_instances
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
@@ -30,6 +29,7 @@ from logproof.systems.processes.history import Clock
 from logproof.systems.processes.outsiders import OutsiderSearch
 from logproof.systems.processes.timeline import excerpt, timeline
 from logproof.systems.processes.unread import find_unread
+from logproof.systems.traces.api import as_names, trace_instances
 from logproof.systems.traces.check import check_logged
 from logproof.systems.traces.lines import Line
 from logproof.systems.traces.notes import TraceNotes

@@ -1,4 +1,4 @@
-"""Parts of `logproof record`: the simulated cluster, the figures of a recording, and what a recipe has shown."""
+"""`logproof record`, `recipes` and `systems`: records the history of a real system, or of the simulated cluster."""
 
 from typing import Final
 

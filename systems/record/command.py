@@ -24,6 +24,7 @@ from logproof.cli.group_settings import possible_settings
 from logproof.cli.help_text import Values
 from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.cli.options import (
+    add_command_config,
     add_flag,
     add_list,
     add_output,
@@ -32,7 +33,7 @@ from logproof.cli.options import (
 from logproof.cli.report import Report, emit, print_text
 from logproof.cli.units import positive_seconds
 from logproof.systems.brokers.existing_cluster import Cluster
-from logproof.systems.kafka_client.command_config import add_command_config, connection_settings
+from logproof.systems.kafka_client.command_config import connection_settings
 from logproof.systems.record import SIMULATION, SOUND_WORKLOAD
 from logproof.systems.record.catalogue import SYSTEMS, find_system
 from logproof.systems.record.custom_system import EXAMPLE, SIMPLE, load_system, names_a_file, report_errors_in

@@ -28,6 +28,7 @@ from logproof.systems.applications.payloads import Encoder
 from logproof.systems.applications.records import read_encoded
 from logproof.systems.schema_registry.avro import read_schemas
 from logproof.systems.schema_registry.registry import SchemaRegistry
+from logproof.systems.wire.topic_option import topic_in
 
 if TYPE_CHECKING:
     from logproof.systems.applications.application import Message
@@ -52,14 +53,6 @@ def add(parser: ArgumentParser) -> None:
     add("--records", action="append", metavar="TOPIC=FILE", help="write these records at the start; repeatable")
     add_output(parser, "--tls", "require TLS, and write the certificate to trust to this file")
     add_output(parser, "--out", "keep the history, for `logproof check`")
-
-
-def topic_in(text: str) -> tuple[str, int]:
-    """The name and the number of partitions, which is -1 for the default."""
-    match = re.fullmatch(r"(?P<name>[^:]*)(?::(?P<partitions>\d{1,9}))?", text, re.ASCII)
-    if match is None:
-        raise UserError(f"--topic {text}: must be a name, or a name and a number of partitions, as in orders:3")
-    return match["name"], int(match["partitions"] or -1)
 
 
 def run(arguments: Namespace) -> int:

@@ -7,10 +7,10 @@ import linecache
 from collections.abc import Mapping
 
 from logproof.checkers.counterexample.conditions import Condition, Refusal, refusing_conditions
+from logproof.checkers.host.definitions import definitions_in
 from logproof.specs.language.schema import Scalar
 from logproof.systems.traces.layout import Layout
 from logproof.systems.traces.machine import Action, Binding, Machine
-from logproof.systems.traces.reads import definitions_in
 from logproof.systems.traces.state import ArrayValue, RecordValue, layout_at
 from logproof.systems.traces.wording import Wording
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import NamedTuple
 
 from logproof.reports.pages.page import render_page
@@ -47,9 +48,9 @@ def trace_page(result: TraceResult) -> str:
     for spec in result.specs:
         sections += [section_of(f"expected failure of {spec.spec}", mismatch) for mismatch in spec.expected_failures]
     return render_page(
-        "trace.html",
+        Path(__file__).with_name("trace.html"),
         titles[0],
-        styles=["trace.css"],
+        styles=[Path(__file__).with_name("trace.css")],
         verdict=result.verdict,
         sections=sections,
         record_text=record_text,

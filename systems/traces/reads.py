@@ -9,15 +9,14 @@ What is not understood counts as a read of the whole field, which costs time and
 from __future__ import annotations
 
 import ast
-import linecache
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from functools import lru_cache
 from types import FunctionType
 from typing import Final, NamedTuple
 
-from logproof.specs.language.rebinding import is_from_python, outer_value
+from logproof.checkers.host.definitions import definition_of
+from logproof.specs.language.rebinding import outer_value
 from logproof.systems.traces.layout import Layout, Pattern
 
 
@@ -65,23 +64,6 @@ class Reads:
             (self.ends if is_end else self.compared).add(value.layout.pattern)
         else:
             self.use(value)
-
-
-def definition_of(function: object) -> ast.FunctionDef | None:
-    """The syntax tree of a function, or None if it has no `def` that can be found."""
-    if not isinstance(function, FunctionType) or is_from_python(function):
-        return None
-    code = function.__code__
-    return definitions_in("".join(linecache.getlines(code.co_filename))).get((code.co_name, code.co_firstlineno))
-
-
-@lru_cache(maxsize=64)
-def definitions_in(text: str) -> dict[tuple[str, int], ast.FunctionDef]:
-    """The functions of a module, by their names and first lines."""
-    functions = (node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.FunctionDef))
-    return {
-        (node.name, node.decorator_list[0].lineno if node.decorator_list else node.lineno): node for node in functions
-    }
 
 
 def assignments_in(node: ast.AST) -> Counter[str]:

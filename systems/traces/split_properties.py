@@ -16,19 +16,11 @@ from types import CodeType, FunctionType
 from typing import Any, Final, NamedTuple
 from weakref import WeakKeyDictionary
 
+from logproof.checkers.host.definitions import definition_of
 from logproof.specs.language import Record, members_of
 from logproof.specs.language.rebinding import outer_value
 from logproof.systems.traces.layout import Layout
-from logproof.systems.traces.reads import (
-    VARIABLE,
-    Field,
-    Reader,
-    Reads,
-    Scope,
-    assignments_in,
-    definition_of,
-    read_call,
-)
+from logproof.systems.traces.reads import VARIABLE, Field, Reader, Reads, Scope, assignments_in, read_call
 
 HOLDS_TEXT: Final = """
 def holds({states}, _cases, _offsets):

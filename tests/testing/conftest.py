@@ -7,10 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from logproof.testing.pytest_plugin import crashing_disk, history, nodes, trace
-
-__all__ = ["crashing_disk", "history", "nodes", "trace"]
-
 PROJECT = Path(__file__).parent / "replicated_log"
 
 

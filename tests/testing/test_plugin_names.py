@@ -2,6 +2,7 @@
 
 import pytest
 
+from logproof.outer_tools import PLUGINS, load
 from logproof.testing import pytest_plugin
 from logproof.testing.plugin_names import FIXTURES, MARKERS, OPTIONS
 
@@ -53,7 +54,8 @@ def test_a_conftest_can_load_the_plugin(pytester, monkeypatch):
 
 
 def test_a_project_keeps_its_own_markers_and_the_fixtures_of_its_plugins(pytester):
-    assert set(FIXTURES) == {name for name, value in vars(pytest_plugin).items() if "Fixture" in type(value).__name__}
+    defined = [pair for module in (pytest_plugin, *map(load, PLUGINS.values())) for pair in vars(module).items()]
+    assert set(FIXTURES) == {name for name, value in defined if "Fixture" in type(value).__name__}
     names = *FIXTURES, "processes_seed"
     markers = [marker.partition("(")[0] for marker in MARKERS]
     fixtures = "".join(f"@pytest.fixture\ndef {name}(): return 'own'\n" for name in names)

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from logproof.cli.list import bugs_of, format_bound
-from logproof.reports.spec_description import actions_of, describe_action, fields_of, introduction_of, record_docs
+from logproof.reports.spec_description import describe_action, fields_of, introduction_of, record_docs
 from logproof.specs.catalogue import all_specs, find_spec
 from logproof.specs.followed import MAIN_SPECS
 from logproof.specs.language import Spec
 from logproof.specs.language.properties import properties
+from logproof.systems.traces.description import actions_of
 
 from .tables import anchored, code_list, table
 

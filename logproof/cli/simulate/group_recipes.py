@@ -28,10 +28,10 @@ from logproof.checkers.simulator.rebalances.runs import play
 from logproof.cli.group_settings import settings_of
 from logproof.cli.report import Report, emit
 from logproof.cli.simulate.group_drawing import LETTERS, disturbances_of, draw, legend
+from logproof.outer_tools import MODES, load
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.progress import status_line
 from logproof.reports.text_table import Row, lines_of, widths_of
-from logproof.systems.record.recipes_command import refuse_other_recipe
 
 SIZES: Final = (3, 10, 50)
 """The numbers of consumers that `protocols` compares. Each has two partitions."""
@@ -42,7 +42,8 @@ TIMES_NOTE: Final = "Times are sums over all partitions. The longest stop is tha
 
 def run(arguments: Namespace) -> int:
     """Play a recipe with each protocol, and print what it costs. Returns 0."""
-    refuse_other_recipe(arguments.recipe, "simulate rebalance")
+    if arguments.recipe not in QUESTIONS:
+        load(MODES["simulate --recipe"])(arguments.recipe, "simulate rebalance")  # it knows those of all commands
     if arguments.recipe == COMPARISON:
         return compare_protocols(arguments)
     scenario = SCENARIOS[arguments.recipe]

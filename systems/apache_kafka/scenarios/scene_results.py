@@ -17,6 +17,7 @@ from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.violation import CheckKind, Property, Violation
 from logproof.checkers.search.fault_sequences import Faults
 from logproof.checkers.search.subject import Outcome
+from logproof.systems import event_loop
 from logproof.systems.apache_kafka.classes.assumptions import ASSUMPTIONS
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.kafka_install import java
@@ -66,7 +67,8 @@ class SceneResult(msgspec.Struct):
 
 def key_of_runs(build: KafkaBuild) -> CacheKey:
     """All that decides a run and its verdict, besides its scene and its faults."""
-    roots = Path(__file__).parents[1], *(folders()[f"{PACKAGE}.{part}"] for part in ("checkers", "specs", "model"))
+    parts = (folders()[f"{PACKAGE}.{part}"] for part in ("checkers", "specs", "model"))
+    roots = Path(__file__).parents[1], Path(event_loop.__file__).parent, *parts
     sources = (file for root in roots for file in sorted(all_files(root)) if file.suffix in (".py", ".java", ".toml"))
     program = Path(shutil.which(java()) or java()).resolve()
     return installed_versions() | {

@@ -23,8 +23,9 @@ from types import FrameType, ModuleType
 from typing import Any, Final, NoReturn
 
 from logproof.checkers.host.places import calling_line, is_users, is_users_frame, waiting_tasks
+from logproof.checkers.host.watched_world import WATCHED
 from logproof.systems.applications.simulated.channel import Channel, Item, Kind
-from logproof.systems.event_loop.escapes import WATCHED, open_sockets, refuse_new_sockets
+from logproof.systems.event_loop.escapes import open_sockets, refuse_new_sockets
 from logproof.systems.event_loop.loop import VirtualLoop
 from logproof.systems.event_loop.network import Network, Send
 from logproof.systems.event_loop.replacements import enter, replacements

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 from logproof.checkers.results.printable import printable
@@ -124,4 +125,4 @@ def as_page(result: DiskAudit) -> str:
         for finding in all_findings
     ]
     parts = {"verdict": result.verdict, "scope": result.conclusion.scope, "findings": findings, "copies": copies}
-    return render_page("disk_audit.html", summary(result), audit=parts)
+    return render_page(Path(__file__).with_name("disk_audit.html"), summary(result), audit=parts)

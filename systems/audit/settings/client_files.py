@@ -10,20 +10,13 @@ from shlex import quote
 from logproof.checkers.results.scope import Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.settings.client_versions import library_beside
-from logproof.systems.audit.settings.clients import (
-    IDEMPOTENCE,
-    LIBRARIES,
-    OTHER_NAMES,
-    RETRIES,
-    Client,
-    client_of,
-    read_properties,
-)
+from logproof.systems.audit.settings.clients import IDEMPOTENCE, LIBRARIES, OTHER_NAMES, RETRIES, Client, client_of
 from logproof.systems.audit.settings.file_kinds import PLAIN, QUARKUS, SPRING, is_of_clients, kind_of, read_documents
 from logproof.systems.audit.settings.frameworks import Settings, read_framework
 from logproof.systems.audit.settings.logged_clients import read_logged
 from logproof.systems.audit.settings.prefixes import PROGRAMS, Program
 from logproof.systems.audit.settings.profiles import files_of
+from logproof.systems.kafka_client.properties import read_properties
 
 RETRIES_MAX = 2**31 - 1
 

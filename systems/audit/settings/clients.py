@@ -10,12 +10,11 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Final, Literal
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.settings.setups import Acks, Producer
-from logproof.systems.kafka_client.properties import Properties, Property, parse_properties, read_text
+from logproof.systems.kafka_client.properties import Properties, Property
 
 ACKS = "acks"
 IDEMPOTENCE = "enable.idempotence"
@@ -70,29 +69,10 @@ OTHER_NAMES: Final = {
     "kafka-python-2.0": "kafka-python-2.1", "kafka-python-1": "kafka-python-2.1",
 }  # fmt: skip
 
-JAVA_SETTING: Final = re.compile(
-    r"(key|value)\.(de)?serializer|sasl\.jaas\.config|ssl\.truststore\..*|ssl\.keystore\.(type|key|certificate\.chain)"
-    r"|buffer\.memory|max\.block\.ms|max\.poll\.records|max\.request\.size"
-)
-LIBRDKAFKA_SETTING: Final = re.compile(
-    r"request\.required\.acks|message\.(send\.max\.retries|timeout\.ms|max\.bytes)|max\.in\.flight|queue\.buffering\..*"
-    r"|sasl\.(username|password|mechanisms|oauthbearer\.method)|ssl\.(ca|certificate|key)\.(location|pem)"
-    r"|metadata\.broker\.list|batch\.num\.messages|compression\.codec|https\.ca\.(location|pem)|enabled_events"
-    r"|statistics\.interval\.ms|log\.(queue|thread\.name|connection\.close)|topic\.(metadata\..*|blacklist)|queued\..*"
-    r"|broker\.(address\..*|version\.fallback)|api\.version\..*|socket\.(keepalive\.enable|nagle\.disable|timeout\.ms)"
-    r"|socket\.(max\.fails|(send|receive)\.buffer\.bytes)|(message\.copy|receive\.message)\.max\.bytes|builtin\.features"
-    r"|enable\.(gapless\.guarantee|partition\.eof|auto\.offset\.store|ssl\.certificate\.verification)|queuing\.strategy"
-    r"|sticky\.partitioning\.linger\.ms|delivery\.report\.only\.error|plugin\.library\.paths|offset\.store\..*"
-    r"|coordinator\.query\.interval\.ms|internal\.termination\.signal|produce\.offset\.report|consume\.callback\..*"
-)
-PYTHON_SETTING: Final = re.compile(
-    r"(bootstrap|enable|security|sasl|ssl|max|transactional|linger|client|group)_[a-z_]+"
-)
 CONSUMER_SETTING: Final = re.compile(r"group\.(id|protocol|instance\.id)|(key|value)\.deserializer|auto\.offset\.reset")
 PRODUCER_SETTING: Final = re.compile(
     r".*[._]serializer|linger[._]ms|batch[._]size|compression[._]type|buffer[._]memory"
 )
-ANY_SETTING: Final = re.compile(r"acks|retries|[a-z]+([._][a-z]+)+")
 LOOKS_AUDITED: Final = re.compile(
     r"(^|\.)(acks|idempoten(ce|t)|max\.in\.flight|transaction(al)?\.id)(\.|$)|(^|producer\.|kafka\.|send\.max\.)retries$"
 )
@@ -134,25 +114,6 @@ class Client:
         """What the client's library or its framework calls a setting of producers."""
         own_names = (own for own, java in LIBRARIES[self.library].names.items() if java == name)
         return self.prefix + next(own_names, name)
-
-
-def read_properties(path: Path, library: str | None = None) -> tuple[Properties, str | None]:
-    """The settings in a file, and the library: that which is given, or else the one whose names it has, if any."""
-    text = read_text(path)
-    properties = parse_properties(text, str(path))
-    if not any(ANY_SETTING.fullmatch(name) for name in properties):
-        raise UserError(f"{path}: has no setting of a Kafka client; it must have lines such as acks=all")
-    marks = {"java": JAVA_SETTING, "librdkafka": LIBRDKAFKA_SETTING, "kafka-python": PYTHON_SETTING}
-    matching = [name for name, mark in marks.items() if any(map(mark.fullmatch, properties))]
-    if library is None and len(matching) > 1:
-        raise UserError(
-            f"{path}: has names of {' and of '.join(matching)}; say who reads it, as in {matching[0]}:{path}"
-        )
-    library = library or next(iter(matching), None)
-    is_java = library is None or library.startswith("java")
-    if not is_java:
-        properties = parse_properties(text, str(path), has_escapes=False)
-    return properties, library
 
 
 def client_of(name: str, library: str | None, properties: Properties, *, is_producer: bool | None = None) -> Client:

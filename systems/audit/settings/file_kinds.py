@@ -8,9 +8,8 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.audit.settings.clients import LIBRDKAFKA_SETTING
 from logproof.systems.audit.settings.prefixes import CLOUD_STREAM, PROGRAMS
-from logproof.systems.kafka_client.properties import Properties, parse_properties, read_text
+from logproof.systems.kafka_client.properties import LIBRDKAFKA_SETTING, Properties, parse_properties, read_text
 
 SPRING = "Spring Boot"
 QUARKUS = "Quarkus"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.results.printable import printable
@@ -342,4 +343,4 @@ def as_page(result: SettingsAudit) -> str:
         "fixes": [*result.cluster.commits_beyond_end, *fixes_of(result)],
         "findings": findings,
     }
-    return render_page("settings_audit.html", title, audit=texts | parts, scope=result.scope)
+    return render_page(Path(__file__).with_name("settings_audit.html"), title, audit=texts | parts, scope=result.scope)

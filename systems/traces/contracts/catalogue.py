@@ -9,6 +9,7 @@ from functools import cached_property
 from types import FunctionType
 from typing import Any, Final
 
+from logproof.checkers.host.definitions import definition_of
 from logproof.specs.contract_rules import Rule
 from logproof.specs.contract_situations import Situation
 from logproof.specs.language import Bool, Id, Int, SetOf, Spec
@@ -23,7 +24,6 @@ from logproof.specs.replication.small.isr.state import EPOCH, OFFSET, REPLICA, R
 from logproof.systems.traces.contracts import clients, commits, groups, replicas
 from logproof.systems.traces.contracts.replica_logs import ReplicaLogs
 from logproof.systems.traces.contracts.watcher import Watcher
-from logproof.systems.traces.reads import definition_of
 
 BY_PARTITION: Final = ("topic", "partition")
 BY_GROUP: Final = ("group",)

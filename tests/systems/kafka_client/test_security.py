@@ -1,4 +1,7 @@
-"""The settings for SASL and TLS are translated for librdkafka. `tests/systems/audit/test_command_on_apache_kafka.py` uses them."""
+"""The settings for SASL and TLS are translated for librdkafka.
+
+`tests/systems/audit/test_command_on_apache_kafka.py` uses them.
+"""
 
 import pytest
 

@@ -4,8 +4,8 @@ import random  # noqa: TID251 - it has a seed
 
 import pytest
 
-from logproof.api import trace_instances
 from logproof.systems.processes.history import ClientHistory, Clock
+from logproof.systems.traces.api import trace_instances
 from logproof.systems.traces.check import check_logged
 from logproof.systems.traces.reading.files import read_files
 from logproof.systems.traces.results import TraceOptions

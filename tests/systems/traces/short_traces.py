@@ -3,8 +3,8 @@
 import ast
 
 import logproof
-from logproof.reports.spec_description import actions_of
 from logproof.systems.traces.contracts.catalogue import CONTRACTS
+from logproof.systems.traces.description import actions_of
 
 PARAMETERS = {}
 for contract in CONTRACTS:

@@ -2,10 +2,10 @@
 
 import pytest
 
-from logproof.reports.spec_description import actions_of
 from logproof.specs.catalogue import find_spec
 from logproof.specs.catalogue.guarantees import CLAUSES
 from logproof.specs.contract_rules import RULES
+from logproof.systems.traces.description import actions_of
 from tests.systems.traces.short_traces import check
 
 COMMITTED = "become_leader a 1; append a x; append b x; append c x; advance_high_watermark a 1"

@@ -1,0 +1,49 @@
+"""The fixture `trace`.
+
+Every run of pytest loads this module, so it imports no engine until a test needs one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING
+
+import pytest
+
+from logproof.testing import notes
+from logproof.testing.pytest_plugin import PASSED, kept_file
+
+if TYPE_CHECKING:
+    from logproof.testing.recorded_trace import RecordedTrace
+
+
+TRACE = pytest.StashKey["RecordedTrace"]()
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    """Note what the trace of a test that has passed did not show."""
+    __tracebackhide__ = True
+    yield
+    if TRACE in item.stash:
+        for sentence in item.stash[TRACE]._notes.sentences():
+            notes.note(sentence)
+
+
+@pytest.fixture
+def trace(request: pytest.FixtureRequest) -> Iterator[RecordedTrace]:
+    """Record the steps of your implementation, and check them against specs.
+
+    trace.step("append", replica=0, record="a")
+    trace.assert_follows("isr_contract")
+
+    A test fails if it records a trace and neither checks nor saves it.
+    """
+    from logproof.testing.recorded_trace import RecordedTrace  # noqa: PLC0415 - see the module
+
+    __tracebackhide__ = True
+    recorded = RecordedTrace(kept_file(request, ".trace.jsonl"))
+    request.node.stash[TRACE] = recorded
+    yield recorded
+    if PASSED in request.node.stash:
+        recorded._require_use()
