@@ -52,7 +52,7 @@ def toy(monkeypatch: pytest.MonkeyPatch) -> ToyLog:
 
 
 def call(module: Any, *arguments: str) -> tuple[int, list[str]]:
-    return capture(lambda: module.run(parse([module.__name__.rpartition(".")[2], *arguments])))
+    return capture(lambda: module.run(parse([{record: "record", systems: "systems"}[module], *arguments])))
 
 
 def test_a_recording_is_written_and_its_figures_printed(toy: ToyLog, tmp_path: Path) -> None:
