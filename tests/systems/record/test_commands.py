@@ -154,7 +154,7 @@ def test_a_recording_that_breaks_off_says_what_there_is_of_it(
     assert ("kept", 1) == (path.read_text(), len(Path(f"{path}.partial").read_text().splitlines()))
 
 
-TOY = f"{Path(__file__).with_name('toy_log.py')}:ToyLog"
+TOY = f"{Path(__file__).parents[1] / 'toy_log.py'}:ToyLog"
 
 
 def test_a_system_of_ones_own_is_recorded(tmp_path: Path) -> None:
