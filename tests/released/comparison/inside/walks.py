@@ -9,7 +9,7 @@ from logproof.specs.catalogue import find_spec
 from logproof.specs.language import SpecError
 from logproof.specs.language.faults import FAULT_ERRORS
 from logproof.specs.language.instance import at
-from logproof.testing.schedule import as_python
+from logproof.systems.in_step.schedule import as_python
 
 BINDINGS_TRIED = 48
 """Of the bindings of an action, at most so many are tried in one state."""
