@@ -86,8 +86,6 @@ ROUND_ACTIONS: Final = ("aborted input", "large batch", "several clients", "two 
 """The faults that shape a whole round, and wait for no request."""
 ORDERLY: Final = (*ROUND_ACTIONS, "rebalance", "add instance", "terminate after", "move leader")
 """What happens in normal operation, without the failure of a process, a broker or a request."""
-SIMULATED_ONLY: Final = ("two instances", "restart broker", "restart cluster", "pause", "kill later", "kill at write")
-"""The faults that only the search in virtual time plans. They take long, or need many tries."""
 OUTAGE_SECONDS = 32.0
 LONG_OUTAGE_SECONDS = 310.0
 """The outages outlast request.timeout.ms, and the timeouts of transactions (60 s) and delivery (120 s, 300 s)."""

@@ -1,13 +1,8 @@
 """A saved scenario: the task of an application, and the faults under which it fails. It never has a command.
 
 Version 1 has one input, records that are text, and one round. Its cluster had transactions of version 1.
-Version 3 adds the faults of `SIMULATED_ONLY`, and is written only for them.
-Version 4 adds the faults of `SINCE_VERSION_4`, `output_id`, `schemas`, and tasks without an input topic. It is
-written only for these.
-Version 5 adds the faults of `SINCE_VERSION_5`, and is written only for them. Earlier versions have `FORMER_NAMES`.
-Version 6 adds the fault "add partition", and is written only for it.
-Version 7 adds the kill before a "file change", and is written only for it.
-Version 8 adds the promise "once-unless-failure", and is written only for it.
+Versions 3 to 8 have added faults and optional fields. Those before 5 have `FORMER_NAMES`.
+Version 9 says which logproof has written it.
 """
 
 from __future__ import annotations
@@ -21,14 +16,13 @@ import msgspec
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.applications.application import ONCE_UNLESS_FAILURE, Message, Task, identity_of
+from logproof.systems.applications.application import Message, Task, identity_of
 from logproof.systems.applications.baseline import ROUNDS_MAX
 from logproof.systems.applications.faults import (
     FILE_CHANGE,
     LASTING,
     LOCAL_WRITE,
     REFUSALS,
-    SIMULATED_ONLY,
     WRITES,
     Action,
     Point,
@@ -37,9 +31,9 @@ from logproof.systems.applications.faults import (
 )
 from logproof.systems.applications.records import MESSAGES_MAX
 from logproof.systems.wire.apis.table import error_code
+from logproof.version import __version__
 
 BYTES_MAX: Final = 64 << 20
-SINCE_VERSION_4: Final = ("slow leader", "large batch", "late input", "idle partition", "restart")
 FormerName = Literal["lose answer", "late answer", "hold", "cut off leader"]
 FORMER_NAMES: Final[Mapping[str, Action]] = {
     "lose answer": "lose response",
@@ -47,7 +41,6 @@ FORMER_NAMES: Final[Mapping[str, Action]] = {
     "hold": "delay request",
     "cut off leader": "isolate leader",
 }
-SINCE_VERSION_5: Final = (*FORMER_NAMES.values(), "kill at write", "backlog", "several clients")
 
 
 class SavedPoint(msgspec.Struct, forbid_unknown_fields=True):
@@ -85,11 +78,12 @@ class SavedRecord(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True
     topic: str = ""
 
 
-class Saved(msgspec.Struct, forbid_unknown_fields=True):
+class Saved(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """The file. `earlier` has the faults of the rounds before the one that fails."""
 
     format: Literal["logproof-scenario"]
-    version: Literal[1, 2, 3, 4, 5, 6, 7, 8]
+    version: Literal[1, 2, 3, 4, 5, 6, 7, 8, 9]
+    logproof: str = ""
     input: str | tuple[str, ...]
     outputs: tuple[str, ...]
     promises: tuple[str, ...]
@@ -125,22 +119,6 @@ def save_scenario(path: Path, task: Task, script: Script) -> None:
     write_atomically(path, encode_scenario(task, script))
 
 
-def version_for(task: Task, script: Script) -> Literal[2, 3, 4, 5, 6, 7, 8]:
-    """The lowest version that can hold a scenario."""
-    actions = {fault.action for scenario in script.rounds for fault in scenario}
-    if ONCE_UNLESS_FAILURE in task.promises:
-        return 8
-    if FILE_CHANGE in script.counted_writes:
-        return 7
-    if "add partition" in actions:
-        return 6
-    if not actions.isdisjoint(SINCE_VERSION_5):
-        return 5
-    if task.is_fed or task.output_id_field or task.schemas or not actions.isdisjoint(SINCE_VERSION_4):
-        return 4
-    return 2 if actions.isdisjoint(SIMULATED_ONLY) else 3
-
-
 def saved_fault(fault: RequestFault) -> SavedFault:
     until = None if fault.until is None else SavedPoint(*fault.until)
     return SavedFault(fault.action, SavedPoint(*fault.at), fault.error, until, fault.seconds)
@@ -156,12 +134,12 @@ def saved_record(message: Message, inputs: tuple[str, ...]) -> SavedRecord:
 
 def encode_scenario(task: Task, script: Script) -> bytes:
     """The content of a file."""
-    version = version_for(task, script)
     *earlier, faults = (tuple(map(saved_fault, scenario)) for scenario in script.rounds)
     records = tuple(saved_record(message, task.inputs) for message in task.messages)
     saved = Saved(
         format="logproof-scenario",
-        version=version,
+        version=9,
+        logproof=__version__,
         input=task.inputs,
         outputs=task.outputs,
         promises=task.promises,

@@ -28,6 +28,7 @@ from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.plain_group import from_plain, to_plain
 from logproof.systems.assignors.report import AssignorReport
 from logproof.systems.assignors.subjects import effort_for, open_subject
+from logproof.version import __version__
 
 
 class SavedRefutation(msgspec.Struct):
@@ -38,11 +39,13 @@ class SavedRefutation(msgspec.Struct):
     history: History
 
 
-class SavedFile(msgspec.Struct):
+class SavedFile(msgspec.Struct, kw_only=True):
     """What --save writes."""
 
     kind: Literal["assignor"]
-    version: Literal[1]
+    version: Literal[1, 2]
+    logproof: str = ""
+    """The version that has written the file. Version 1 of the format lacks it."""
     assignor: str | Consumer
     is_cooperative: bool
     patience: float | None
@@ -115,7 +118,8 @@ def save(result: AssignorResult, target: str | Consumer, patience: float | None,
         target = relative_subject(path.parent, target)
     saved = SavedFile(
         kind="assignor",
-        version=1,
+        version=2,
+        logproof=__version__,
         assignor=target,
         is_cooperative=result.is_cooperative,
         patience=patience,
@@ -153,7 +157,7 @@ def replay_refutations(content: object, arguments: Namespace) -> int:
     try:
         saved = msgspec.convert(content, SavedFile)
     except msgspec.ValidationError as error:
-        raise UserError(f"{arguments.file}: is no saved refutation of an assignor, version 1: {error}") from error
+        raise UserError(f"{arguments.file}: is no saved refutation of an assignor, version 1 or 2: {error}") from error
     if arguments.svg or arguments.itf or arguments.save or arguments.evidence or arguments.pdb:
         raise UserError(
             f"{arguments.file}: is about an assignor; --svg, --itf, --save, --evidence and --pdb don't apply"

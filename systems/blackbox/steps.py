@@ -11,11 +11,13 @@ import re
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from logproof.checkers.host.files.format_versions import WRITER, format_version
 from logproof.checkers.host.files.json_input import Node
+from logproof.version import __version__
 
 KIND = "broker"
-FORMAT_VERSION = 2
-"""Version 2 has more clients and actions. Each step of version 1 is one of version 2, so they are read alike."""
+FORMAT_VERSION = 3
+"""Version 2 has added clients and actions, and version 3 the version of logproof. All are read alike."""
 STEPS_MAX: Final = 200
 RESTARTS: Final = "kill", "stop"
 LAGS: Final = {"lag-0": (0,), "lag-1": (1,), "lag-2": (2,), "stall": (0, 1, 2)}
@@ -167,8 +169,9 @@ class SavedScript(NamedTuple):
 
     def as_bytes(self) -> bytes:
         """The file. It says nothing of how the broker is started or reached."""
-        head = {"kind": KIND, "version": FORMAT_VERSION, "guarantee": self.guarantee, "property": self.property}
-        return json.dumps(head | {"nodes": self.nodes, "steps": list(map(str, self.script))}, indent=1).encode() + b"\n"
+        head = {"kind": KIND, "version": FORMAT_VERSION, WRITER: __version__}
+        run = {"guarantee": self.guarantee, "property": self.property, "nodes": self.nodes}
+        return json.dumps(head | run | {"steps": list(map(str, self.script))}, indent=1).encode() + b"\n"
 
 
 def read_script(node: Node) -> SavedScript:
@@ -176,9 +179,8 @@ def read_script(node: Node) -> SavedScript:
     members = node.mapping()
     if "kind" not in members or members["kind"].value != KIND:
         node.refuse("is no script that `verify --start` has saved, so it can't be played on a broker")
-    if "version" in members and not 1 <= members["version"].integer() <= FORMAT_VERSION:
-        members["version"].refuse(f"must be 1 to {FORMAT_VERSION}; a higher one needs a newer logproof")
-    fields = node.fields(("kind", "version", "steps"), ("guarantee", "property", "nodes"))
+    format_version(node, FORMAT_VERSION)
+    fields = node.fields(("kind", "version", "steps"), (WRITER, "guarantee", "property", "nodes"))
     steps = []
     items = fields["steps"].items()
     if not 0 < len(items) <= STEPS_MAX:

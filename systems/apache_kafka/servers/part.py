@@ -32,6 +32,7 @@ from logproof.systems.apache_kafka.servers.record import ServersRecord
 from logproof.systems.apache_kafka.servers.runner import Servers
 from logproof.systems.apache_kafka.servers.script import Script
 from logproof.systems.apache_kafka.servers.story import tell
+from logproof.version import __version__
 
 REPEATED_EVERY: Final = 50
 """The first run is played twice, and then one of this many."""
@@ -41,8 +42,9 @@ class SavedScript(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """The file of a failing run. A hand-written one needs no property, and then any violation counts."""
 
     format: Literal["logproof-servers"]
-    version: Literal[1, 2]
-    """Version 2 has added compression and the action `recreate topic`."""
+    version: Literal[1, 2, 3]
+    """Version 2 has added compression and the action `recreate topic`, and version 3 the next field."""
+    logproof: str = ""
     kafka: str
     property: str | None = None
     finding: str | None = None
@@ -55,7 +57,7 @@ def read_saved_script(node: Node) -> SavedScript:
     try:
         return msgspec.convert(node.value, SavedScript)
     except msgspec.ValidationError as error:
-        raise UserError(f"{node.file}: is no script of servers in version 1 or 2: {printable(str(error))}") from error
+        raise UserError(f"{node.file}: is no script of servers in version 1 to 3: {printable(str(error))}") from error
 
 
 def play_and_judge(servers: Servers, script: Script) -> ServersRecord:
@@ -111,7 +113,8 @@ class ScriptCase(SavableCase):
         violation, story = self.tell()
         saved = SavedScript(
             format="logproof-servers",
-            version=2,
+            version=3,
+            logproof=__version__,
             kafka=self.servers.build.argument,
             property=violation.property,
             finding=self.symptom.finding,

@@ -16,6 +16,7 @@ from logproof.systems.applications.records import read_lines, with_input
 from logproof.systems.applications.scenario_file import load_scenario, save_scenario
 from logproof.systems.applications.topics import Topics
 from logproof.systems.wire.control import Control
+from logproof.version import __version__
 
 MESSAGES = tuple(Message("in", key.encode(), name.encode()) for key, name in zip("kkjk", "abcd", strict=True))
 REQUESTS = [Point("Fetch", 1), *(Point(api, n) for n in range(1, 7) for api in ("Produce", "OffsetCommit"))]
@@ -136,13 +137,12 @@ def test_plain_text_goes_with_numbers_brackets_and_whole_records(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("change", "version"),
-    [({}, 2), ({"inputs": ()}, 4), ({"output_id_field": "a.id"}, 4), ({"schemas": {"out-value": '"int"'}}, 4)],
+    "change", [{}, {"inputs": ()}, {"output_id_field": "a.id"}, {"schemas": {"out-value": '"int"'}}]
 )
-def test_a_scenario_has_the_lowest_version_that_holds_it(tmp_path, change, version):
+def test_a_scenario_is_read_as_it_was_saved_and_names_its_writer(tmp_path, change):
     task, path = with_input(replace(task_with(), **change), None), tmp_path / "saved.json"
     save_scenario(path, task, script := Script(((),)))
-    assert (load_scenario(path), json.loads(path.read_text())["version"]) == ((task, script), version)
+    assert (load_scenario(path), json.loads(path.read_text())["logproof"]) == ((task, script), __version__)
 
 
 def test_a_record_that_was_offered_twice_may_arrive_twice():

@@ -16,6 +16,7 @@ from logproof.systems.blackbox.steps import RESTARTS, SavedScript, faults_of, pa
 from logproof.systems.blackbox.suite import VISIBLE
 from logproof.systems.kafka_client.raw_client import Cluster
 from logproof.systems.kafka_client.versions import USUAL
+from logproof.version import __version__
 from tests.command_line import logproof
 from tools.reference_pages.broker_scripts import describe_cases
 
@@ -47,7 +48,7 @@ def test_a_script_of_version_1_opens_whole_and_is_saved_as_version_2():
     old = {"kind": "broker", "version": 1, "guarantee": "TXN-1", "property": "duplicate", "nodes": 3}
     old["steps"] = ["idempotent send 0 @kill", "reader read"]
     saved = read_script(parse_json(json.dumps(old).encode(), "f"))
-    assert json.loads(saved.as_bytes()) == old | {"version": 2}
+    assert json.loads(saved.as_bytes()) == old | {"version": 3, "logproof": __version__}
 
 
 def test_the_scripts_of_findings_are_short_and_name_their_property():
@@ -67,8 +68,8 @@ def test_the_scripts_of_findings_are_short_and_name_their_property():
         ({"steps": ["plain send 0 @isolate"]}, "the faults at a request are kill, stop, pause"),
         ({"steps": ["admin __init__"]}, "must be one of kill, stop"),
         ({"steps": []}, "must have 1 to 200 steps"),
-        ({"version": 3, "later": 1}, "version = 3: must be 1 to 2; a higher one needs a newer logproof"),
-        ({"version": 0}, "version = 0: must be 1 to 2"),
+        ({"version": 4, "later": 1}, "version = 4: a newer logproof has written this file"),
+        ({"version": 0}, "version = 0: must be from 1 to 3"),
         ({"version": True}, "must be an integer"),
         ({"kind": "cluster"}, "is no script that `verify --start` has saved"),
     ],

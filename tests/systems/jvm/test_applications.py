@@ -79,15 +79,14 @@ def test_a_jar_is_killed_between_two_local_writes(classes, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("until", "version", "is_lost"),
-    [(Point(LOCAL_WRITE, 2), 5, True), (Point(FILE_CHANGE, 2), 7, False), (Point(FILE_CHANGE, 3), 7, True)],
+    ("until", "is_lost"),
+    [(Point(LOCAL_WRITE, 2), True), (Point(FILE_CHANGE, 2), False), (Point(FILE_CHANGE, 3), True)],
 )
-def test_a_new_folder_is_a_file_change_but_no_local_write(app, classes, until, version, is_lost):
+def test_a_new_folder_is_a_file_change_but_no_local_write(app, classes, until, is_lost):
     """The worker creates a folder, a mark and the effect. A scenario of 0.8 must still kill it after the mark."""
     script = Script(((RequestFault("kill at write", Point("Produce", 1), until=until),),))
     path = Path("scenario.json")
     save_scenario(path, with_input(Task(("in",), ("out",), ("at-least-once",)), None), script)
-    assert f'"version": {version}' in path.read_text()
     result = app(["--scenario", str(path), "--seeds", "1"], worker(classes, "marks-first", ".folder"))
     assert result["verdict"] == ("violated" if is_lost else "holds")
 

@@ -39,7 +39,7 @@ def test_the_servers_run_only_if_they_are_named():
 @pytest.mark.parametrize(
     ("fields", "of_script", "message"),
     [
-        ({"version": 3}, {}, "3 - at `$.version`"),
+        ({"version": 4}, {}, "4 - at `$.version`"),
         ({"kafka": "/some/build"}, {}, "name a build with --kafka"),
         ({}, {"steps": [{"action": "kill", "host": "n5"}]}, "the host 'n5' must be one of n1, n2, n3, n7, p0"),
         ({}, {"steps": [{"action": "hold request", "subject": "Fech"}]}, "the API 'Fech' must be one of Produce, "),

@@ -104,10 +104,9 @@ def test_a_worker_gets_its_verdict(tmp_path, monkeypatch, body, fault, kind):
 
 
 @pytest.mark.parametrize(("former", "action"), FORMER_NAMES.items())
-def test_a_scenario_of_version_5_and_the_former_name_of_a_fault_are_read(tmp_path, former, action):
+def test_the_former_name_of_a_fault_is_read(tmp_path, former, action):
     script = Script(((KILL, RequestFault(action, WRITE, until=Point("Produce", 9) if former == "hold" else None)),))
     data = encode_scenario(task_of(), script)
-    assert b'"version": 5' in data
     assert decode_scenario(data, tmp_path)[1] == script
     assert decode_scenario(data.replace(action.encode(), former.encode()), tmp_path)[1] == script
 

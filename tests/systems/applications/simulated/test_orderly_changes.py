@@ -87,9 +87,8 @@ def test_the_promise_needs_a_run_without_a_failure():
     assert not Search(task_of(ONCE_UNLESS_FAILURE), has_orderly_change=True).scope.gaps
 
 
-def test_the_promise_is_saved_in_a_version_of_its_own(tmp_path):
+def test_the_promise_is_saved(tmp_path):
     data = encode_scenario(task_of(ONCE_UNLESS_FAILURE), ADD_PARTITION)
-    assert b'"version": 8' in data
     assert decode_scenario(data, tmp_path)[0].promises == (ONCE_UNLESS_FAILURE,)
 
 
