@@ -15,7 +15,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1]))  # for `tools` and `tests`
 
-from tools.derived import DerivedFiles, by_tests, claims, costs, cover, gallery, hints
+from tools.derived import DerivedFiles, by_tests, claims, costs, cover, gallery, hints, rules
 
 
 def derived_files(*, allows_weaker: bool) -> dict[str, DerivedFiles]:
@@ -25,6 +25,7 @@ def derived_files(*, allows_weaker: bool) -> dict[str, DerivedFiles]:
         "hints": hints.HINTS,
         "gallery": gallery.GALLERY,
         "cover": cover.COVER_OF_SCENES,
+        "rules": rules.USUAL_RULES,
         "pages": by_tests.PAGES,
         "costs": costs.COSTS_OF_CHECKS,
         "times": by_tests.TIMES_OF_TESTS,

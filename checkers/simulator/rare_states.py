@@ -19,6 +19,7 @@ from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
 from logproof.model.cluster.replicated_log import partition_of_key
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.varint import INT32_MAX
@@ -177,8 +178,8 @@ class RareStates(Observer):
     def reach(self, state: RareState, broker: int, partition: int | None) -> None:
         """Note a state."""
         self.counts[state] += 1
-        for listener in self.listeners.get(state, ()):
-            listener(broker, partition)
+        for notify in self.listeners.get(state, ()):
+            notify(broker, partition)
 
     def partition_for(self, request: Any, index: int = 0) -> int | None:
         """The partition that a request is for. If it names several, `index` selects one."""
@@ -195,6 +196,7 @@ class RareStates(Observer):
             return int(request.partitions[index].partition)
         return int(request.partition)
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         """Some states are those of a coordinator before a request."""
         if type(request) in WATCHED_REQUESTS:
@@ -204,10 +206,12 @@ class RareStates(Observer):
                 for state in find(self.cluster.brokers[broker], request):
                     self.reach(state, broker, self.partition_for(request))
 
+    @listener
     def finish_request(self, _broker: int, _request_id: RequestId) -> None:
         """A response from now on has waited."""
         self.handling = None
 
+    @listener
     def send_response(self, broker: int, request_id: RequestId, response: Any) -> None:
         """Most states are shown by errors."""
         if (request := self.waiting.pop(request_id, None)) is None:
@@ -237,6 +241,7 @@ class RareStates(Observer):
         is_former = replica.state.leader_epoch < self.cluster.partitions[replica.partition].state.leader_epoch
         return RareState.RECORDS_FROM_FORMER_LEADER if is_former else None
 
+    @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Some states are shown by what leaders write."""
         header = batch.header
@@ -269,6 +274,7 @@ class RareStates(Observer):
             if any(record.is_ending for record in last.values()):
                 yield RareState.TRANSACTIONS_INHERITED
 
+    @listener
     def clean(self, replica: Replica, _before: Sequence[EncodedBatch], _now: int) -> None:
         """Compaction may overtake a coordinator."""
         context = self.cluster.brokers[replica.number].groups.contexts.get(replica.state.index)

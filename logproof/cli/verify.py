@@ -22,7 +22,7 @@ from logproof.checkers.host.clock import now
 from logproof.checkers.host.worker_processes import prepare_processes, processors
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.verify.check import PAIRS, GuaranteeCheck, Site
+from logproof.checkers.verify.check import PAIRS, CheckOutcome, GuaranteeCheck, Site
 from logproof.checkers.verify.results.coverage import Coverage, coverage_without, overall_verdict, verdict_of
 from logproof.checkers.verify.results.git_revisions import checkout_root, is_run_from_checkout
 from logproof.checkers.verify.results.gone_names import is_about_gone_name
@@ -31,6 +31,7 @@ from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
 from logproof.checkers.verify.results.model_changes import ModelChanges
 from logproof.checkers.verify.results.runner import FollowUp, Resources, Result, run_checks
 from logproof.checkers.verify.results.scene_bounds import bounds_by_scene
+from logproof.checkers.verify.usual_rules import results_for_missed_rules
 from logproof.cli import broker_options as broker
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.options import (
@@ -175,6 +176,10 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
         checks, left_out = start_checks(kept, arguments)
         checks, follow_ups = plan(checks, changes, kept, arguments.effort)
         results = results_of(checks, kept, deadline, arguments, follow_ups)
+    results += results_for_missed_rules(results, ids)
+    advice = find_advice(changes, kept, results, deadline, arguments)
+    if advice is not None:
+        results += results_of_advice(advice, ids, resources_of(arguments, deadline), kept)
     results = with_stories(results, deadline, changes, failures_folder(arguments), ids)
     warn_of_cache(kept)
 
@@ -182,7 +187,6 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     covered = [coverage for coverage in coverage_without(left_out, results) if coverage.guarantee.id in ids]
     all_hold = all(verdict_of(coverage, results) == "holds" for coverage in covered)
     is_whole = ids == frozenset(GUARANTEES) and arguments.effort != "quick"
-    advice = find_advice(changes, kept, results, deadline, arguments)
     if is_whole and all_hold:
         changes.remember_pass()
     result = Report(
@@ -215,6 +219,21 @@ def find_advice(
     from logproof.checkers.verify.edits.kept_advice import advice_on  # noqa: PLC0415 - most runs have no edit
 
     return advice_on(changes, kept, arguments.effort, deadline, arguments.jobs or processors())
+
+
+def results_of_advice(advice: Advice, ids: frozenset[str], resources: Resources, kept: KeptResults) -> list[Result]:
+    """A run that the advice has seen fail becomes a check. If that shows no violation, there is no verdict."""
+    from logproof.checkers.verify.fuzzing import check_of_seeds  # noqa: PLC0415 - --help starts without
+
+    note = next((note for note in advice.notes if note.kind == "fails"), None)
+    if note is None:
+        return []
+    if advice.failure is not None and advice.failure.problem.startswith("violates"):
+        check = replace(check_of_seeds(advice.failure.fuzzer, [advice.failure.seed]), name="advice")
+        if violations := [result for result in run_checks([check], resources, kept) if result.outcome.is_violation]:
+            return violations
+    run = partial(CheckOutcome, "unknown", "", f"a run fails with the edit at {note.file}:{note.line}; see the advice")
+    return [Result(GuaranteeCheck("advice", "advice", "logproof verify", (), run, may_examine=ids), run())]
 
 
 def json_of(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from argparse import Namespace
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import cast
 
@@ -27,6 +27,11 @@ def select_guarantees(names: Sequence[str]) -> frozenset[str]:
             raise UserError(f"unknown guarantee {name}; {hint}")
         selected |= members
     return frozenset(selected) or frozenset(GUARANTEES)
+
+
+def names_without(names: Sequence[str], checked: Collection[str]) -> list[str]:
+    """The arguments, each a guarantee or an area, of which no guarantee is among the `checked` ones."""
+    return [name for name in names if select_guarantees([name]).isdisjoint(checked)]
 
 
 def select_checks(

@@ -22,6 +22,7 @@ from typing import Any, Final, Literal, NamedTuple
 from logproof.model.client.metadata import ClientMetadata
 from logproof.model.declarations import misses
 from logproof.model.declarations.bugs import bug
+from logproof.model.declarations.hooks import Hooks
 from logproof.model.declarations.settings import setting
 from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet
@@ -158,7 +159,7 @@ class Records(NamedTuple):
     records: tuple[ConsumedRecord, ...]
 
 
-class PositionObserver:
+class PositionObserver(Hooks):
     """Observes what a consumer does with its positions, right after. The base class does nothing."""
 
     def assign(self, position: Position, offset: int, epoch: int) -> None:

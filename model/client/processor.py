@@ -26,6 +26,7 @@ from logproof.model.client.network_client import LONG_AGO
 from logproof.model.client.producer import ProducerObserver
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
+from logproof.model.declarations.hooks import Hooks
 from logproof.model.events import Timer
 from logproof.model.protocol import OffsetCommitRequest, PartitionId, Response
 from logproof.model.transactions.settings import TransactionSettings
@@ -41,7 +42,7 @@ class Attempt:
     transaction: Transaction
 
 
-class ProcessorObserver:
+class ProcessorObserver(Hooks):
     """Observes what processors and their reader learn. The base class does nothing."""
 
     def poll(self, member: GroupMember, inputs: list[Records]) -> None:

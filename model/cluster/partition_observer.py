@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from logproof.model.cluster.messages import AnyFetchResponse
+from logproof.model.declarations.hooks import Hooks
 
 
-class PartitionObserver:
+class PartitionObserver(Hooks):
     """The observer of one partition. Each method is a step of `whole_replication`, and gets brokers' numbers."""
 
     def append(self, leader: int) -> None:

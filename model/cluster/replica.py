@@ -27,6 +27,7 @@ from logproof.model.cluster.messages import (
 )
 from logproof.model.cluster.producer_state import ProducerStateManager
 from logproof.model.cluster.settings import Settings
+from logproof.model.declarations.hooks import Hooks
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import PartitionState
 from logproof.model.protocol import NO_EPOCH, PartitionId
@@ -46,7 +47,7 @@ class FollowerState:
     """The last time at which the replica had everything that the leader had."""
 
 
-class ReplicaObserver:
+class ReplicaObserver(Hooks):
     """Observes what replicas do to their logs by themselves. The base class does nothing."""
 
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:

@@ -87,9 +87,9 @@ class Settings:
     """As in Kafka. Otherwise a quorum writes NoOpRecords only while a broker waits for one, which saves events."""
     first_sequence: int = setting(0, wide=(0, INT32_MAX))
     """Where idempotent producers begin in their first epoch, as if they had sent this many records. In Kafka, 0."""
-    takes_isr_from_response: bool = False
+    takes_isr_from_response: bool = True
     """Whether a leader takes its new ISR from the controller's response if that comes first, as in Kafka."""
-    restarts_before_fencing: bool = False
+    restarts_before_fencing: bool = True
     """Whether a broker restarts at any time, as in Kafka, and then waits until the controller can register it.
 
     Otherwise it stays down until the controller has fenced it.

@@ -5,8 +5,10 @@ Each method is a step of `specs.quorum`. The protocol does not depend on observe
 
 from __future__ import annotations
 
+from logproof.model.declarations.hooks import Hooks
 
-class Observer:
+
+class Observer(Hooks):
     """An observer that ignores everything. Others override what they want to know."""
 
     def lose_pre_vote(self, voter: int) -> None:

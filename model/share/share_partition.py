@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from typing import NamedTuple
 
+from logproof.model.declarations.hooks import Hooks
 from logproof.model.events import NEVER
 from logproof.model.protocol import (
     NO_OFFSET,
@@ -21,7 +22,7 @@ from logproof.model.protocol import (
 )
 
 
-class ShareObserver:
+class ShareObserver(Hooks):
     """Observes what the leader of a partition does for a share group, right after. The base class does nothing."""
 
     def begin(self, broker: int, share: SharePartition) -> None:

@@ -21,7 +21,7 @@ def advice_lines(advice: Advice | None, *, is_verbose: bool) -> Iterator[str]:
     if advice is None or not advice.notes:
         return
     yield ""
-    yield "Advice on the edit of model/ (it changes no verdict):"
+    yield "Advice on the edit of model/:"
     shown = advice.notes if is_verbose else advice.notes[:NOTES_MAX]
     paragraphs = [f"{note.file}:{note.line}: {TITLES[note.kind]}: {note.message}" for note in shown]
     if len(shown) < len(advice.notes):

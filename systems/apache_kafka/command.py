@@ -22,6 +22,7 @@ from logproof.checkers.search.subject import Subject
 from logproof.cli.broker_options import SCRIPTS
 from logproof.cli.report import Report
 from logproof.cli.verify_output import publish
+from logproof.cli.verify_selection import names_without
 from logproof.reports.gallery import FOLDER
 from logproof.reports.progress import status_line
 from logproof.specs.catalogue.guarantees import GUARANTEES
@@ -56,7 +57,7 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
         if getattr(arguments, name) not in {None, False}:
             raise UserError(f"--{name.replace('_', '-')} can't be combined with --kafka")
     all_parts = list_parts(FOLDER)
-    parts = select_parts(all_parts, arguments.part or (), ids)
+    parts = select_parts(all_parts, arguments.part or (), ids, arguments.ids)
     expected = read_expected(arguments.expected_failures, all_parts) if arguments.expected_failures else {}
     java()
     build = find_build(arguments.kafka)
@@ -74,17 +75,22 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
     return publish(arguments, report, verdicts.covered(), list(verdicts.results()))
 
 
-def select_parts(parts: dict[str, Part], names: Sequence[str], ids: frozenset[str]) -> list[Part]:
-    """The named parts, or the usual ones, that examine some of the guarantees. Raises UserError if there is none."""
+def select_parts(
+    parts: dict[str, Part], names: Sequence[str], ids: frozenset[str], asked: Sequence[str] = ()
+) -> list[Part]:
+    """The named parts, or the usual ones, that examine some of the guarantees.
+
+    Raises UserError if none examines one of the guarantees or areas that the user has `asked` for by name.
+    """
     for name in names:
         if name not in parts:
             hint = hint_for(name, parts, f"choose from {', '.join(parts)}")
             raise UserError(f"--part {name}: there is no such part; {hint}")
     named = [part for part in parts.values() if part.name in names or not (names or part.name in ON_WHOLE_SERVERS)]
-    if selected := [part for part in named if ids.intersection(part.guarantees)]:
-        return selected
     examinable = sorted({name for part in named for name in part.guarantees})
-    raise UserError(f"--kafka does not examine {', '.join(sorted(ids))}; it examines {', '.join(examinable)}")
+    if lacking := names_without(asked, examinable):
+        raise UserError(f"--kafka does not examine {', '.join(lacking)}; it examines {', '.join(examinable)}")
+    return [part for part in named if ids.intersection(part.guarantees)]
 
 
 def with_scenes(parts: list[Part], effort: str, ids: frozenset[str]) -> list[Part]:

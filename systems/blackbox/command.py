@@ -20,6 +20,7 @@ from logproof.cli.broker_options import SCRIPTS
 from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.cli.report import Report, emit
 from logproof.cli.verify_output import publish
+from logproof.cli.verify_selection import names_without
 from logproof.reports.evidence.machine_readable import as_json
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.systems.blackbox import report as reported
@@ -99,8 +100,9 @@ def save(failure: Failure, arguments: Namespace) -> str:
 
 def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
     """Check some guarantees. With all of them come random scripts and the protocol. Raises UserError."""
-    if not (wanted := [name for name in VISIBLE if name in ids]):
-        raise UserError(f"clients can't see {', '.join(sorted(ids))}; they can see {', '.join(VISIBLE)}")
+    if invisible := names_without(arguments.ids, VISIBLE):
+        raise UserError(f"clients can't see {', '.join(invisible)}; they can see {', '.join(VISIBLE)}")
+    wanted = [name for name in VISIBLE if name in ids]
     expected = read_expected(arguments.expected_failures) if arguments.expected_failures else ()
     seed = arguments.seed or 0
     trace_check = trace_check_of(arguments, expected)
@@ -151,7 +153,8 @@ def command_for(verdict: Verdict, replays: Mapping[str, str], arguments: Namespa
 def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
     """Check a broker, and publish the results.
 
-    Returns 1 if something is violated or out of date, and 2 if a verdict is missing or all guarantees were skipped.
+    Returns 1 if something is violated or out of date, and 2 if a verdict is missing. A guarantee may be skipped only
+    if it was not named, and others were checked.
     """
     if arguments.executor is not None or arguments.jobs is not None:
         raise UserError("--jobs and --executor don't apply to a broker: one process plays all scripts")
@@ -162,10 +165,12 @@ def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
         if verdict.guarantee in GUARANTEES
     ]
     covered = [reported.coverage_of(verdict, result) for verdict, result in pairs]
-    is_all_skipped = all(verdict.is_skipped for verdict, _ in pairs)
+    checked_ids = [verdict.guarantee for verdict, _ in pairs if not verdict.is_skipped]
+    skipped = names_without(arguments.ids, checked_ids)
+    remarks = [f"no verdict: {', '.join(skipped)} was asked for, and not checked"] if skipped else []
     result = Report(
-        verdict=overall_verdict(checked.results, has_enough_evidence=not is_all_skipped),
-        lines=lambda: map(printable, text_lines(checked, everything=arguments.verbose)),
+        verdict=overall_verdict(checked.results, has_enough_evidence=bool(checked_ids) and not skipped),
+        lines=lambda: map(printable, (*text_lines(checked, everything=arguments.verbose), *remarks)),
         json=lambda: json_fields(checked, covered),
     )
     return publish(arguments, result, covered, checked.results)

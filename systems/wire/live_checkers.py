@@ -16,6 +16,7 @@ from logproof.checkers.reference.transactions.mapping.transaction_coordinator im
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer, TransactionObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import PartitionChange
 from logproof.model.protocol import GroupRequest, PartitionId
@@ -36,6 +37,7 @@ class Decisions(TransactionObserver):
         self.wrong = wrong
         self.count = 0
 
+    @listener
     def decide(self, change: Change) -> None:
         """The spec must decide the same."""
         if problem := objection_to(change, self.settings.version, self.settings.max_epoch):
@@ -117,6 +119,7 @@ class LiveCheckers(Observer):
         """The steps that a spec has refused. Each is a bug of the reference cluster."""
         self.decisions = Decisions(transactions, self.wrong)
 
+    @listener
     def create_partition(self, partition: Partition) -> None:
         """Begin a journal."""
         assert self.cluster is not None
@@ -125,6 +128,7 @@ class LiveCheckers(Observer):
             f"{partition.state.topic.name}-{partition.state.index}", states
         )
 
+    @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note the partition."""
         del batch
@@ -147,10 +151,12 @@ class LiveCheckers(Observer):
                 self.wrong.append(problem)
         self.changed.clear()
 
+    @listener
     def observe_group(self, group_id: str) -> CoordinatorChecker:
         """The checker of a group."""
         return self.groups[group_id]
 
+    @listener
     def observe_transactions(self) -> Decisions:
         """The checker of all transaction coordinators."""
         return self.decisions

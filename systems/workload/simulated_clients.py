@@ -29,6 +29,7 @@ from logproof.model.client.applications import Delivered
 from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.deployment import System
 from logproof.model.events import CLIENT
 from logproof.model.protocol import TransactionalProduceRequest
@@ -107,11 +108,13 @@ class Members(GroupObserver):
         self.run = run
         self.history = history
 
+    @listener
     def poll(self, _consumer: GroupMember, records: list[Records]) -> None:
         """An application has polled."""
         if records:
             self.run.polls += 1
 
+    @listener
     def stop(self, consumer: GroupMember) -> None:
         """An application stops, and is about to start again."""
         self.history.add(Event("info", name_of(consumer.client), "crash"))
@@ -124,6 +127,7 @@ class RecordedGroup(Check):
         super().__init__(run)
         self.history = GroupHistory(run.log_tracker, run.system.cluster.groups[0], lambda: run.now)
 
+    @listener
     def observe_group(self, _group_id: str) -> GroupObserver:
         return combine(GroupObserver, (Members(self.run, self.history), self.history))
 

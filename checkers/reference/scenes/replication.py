@@ -113,7 +113,7 @@ def overtaking_response() -> None:
     4. The metadata arrives. If the leader now forgot its request, it would commit a record without that follower.
     5. The request arrives, and the follower joins the ISR. It must have each committed record.
     """
-    with start_brokers(ORDERS, producers=2, consumers=0, broker_settings={"takes_isr_from_response": True}) as cluster:
+    with start_brokers(ORDERS, producers=2, consumers=0) as cluster:
         with cluster.without_faults():
             cluster.apply(Isolate(1, from_=0))
             cluster.apply(Isolate(2, from_=0))
@@ -133,7 +133,7 @@ def overtaking_response() -> None:
 
 def quick_restart() -> None:
     """A leader loses a record that its followers have, and is back before its session has ended. It must not lead."""
-    with start_brokers(ORDERS, consumers=0, broker_settings={"restarts_before_fencing": True}) as cluster:
+    with start_brokers(ORDERS, consumers=0) as cluster:
         with cluster.without_faults():
             cluster.send()
             cluster.apply(Kill(0, duration_ms=1, loses="disk"))

@@ -25,6 +25,7 @@ from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Settings
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -103,6 +104,7 @@ class GroupHistory(GroupObserver):
             self.add(Event("ok", PRODUCER, "send", results))
             self.unrecorded_sends.clear()
 
+    @listener
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         """Complete the last poll, and begin the next one."""
         for process, (partition, read) in self.open_polls.pop(consumer.client, ()):
@@ -120,16 +122,19 @@ class GroupHistory(GroupObserver):
                     self.add(Event("invoke", process, "poll", [["poll"]]))
                 polls.append((process, part))
 
+    @listener
     def process(self, consumer: GroupMember) -> None:
         """Complete the last poll."""
         self.poll(consumer, [])
 
+    @listener
     def seek(self, consumer: GroupMember, partition: int, _offset: int) -> None:
         """The consumer reads on as another process. Its offset may not exist, so the history does not promise it."""
         process = self.next_process(consumer.client, partition)
         self.readers[consumer.client, partition] = process
         self.add(Event("ok", process, "seek", {self.keys[partition]: None}))
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer begins to read partitions."""
         for partition in partitions_of(partitions):
@@ -139,16 +144,19 @@ class GroupHistory(GroupObserver):
         self.identities[consumer.client] = identity
         self.add(Event("ok", -consumer.client, "assigned", self.keys_of(partitions), fields=identity))
 
+    @listener
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has stopped reading partitions."""
         self.add(
             Event("ok", -consumer.client, "revoked", self.keys_of(partitions), fields=self.identities[consumer.client])
         )
 
+    @listener
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has stopped reading partitions, which others may read already."""
         self.revoke(consumer, partitions)
 
+    @listener
     def stop(self, consumer: GroupMember) -> None:
         """The polls of a dead consumer never end."""
         self.open_polls.pop(consumer.client, None)
@@ -175,10 +183,12 @@ class GroupHistory(GroupObserver):
             for type_ in ("invoke", "info"):
                 self.add(Event(type_, process, "commit", value, fields={"group": self.settings.group_id}))
 
+    @listener
     def reach_former_coordinator(self, request_id: RequestId) -> None:
         """Whatever the response is, it shows nothing."""
         self.served_by_former_coordinator.add(request_id)
 
+    @listener
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A commit or a fetch of offsets begins.
 
@@ -204,6 +214,7 @@ class GroupHistory(GroupObserver):
             fetch = Event("invoke", self.next_process(client), "fetch", self.keys_of(requested), fields=group)
             self.invocations[client, number] = [self.add(fetch)]
 
+    @listener
     def send_outside_commit(self, client: int, number: int, request: OffsetCommitRequest) -> None:
         """It counts as the commit of a client outside the group."""
         offsets = {self.keys[one.partition]: one.offset for one in request.offsets if one.partition in self.exact}
@@ -212,9 +223,11 @@ class GroupHistory(GroupObserver):
             commit = Event("invoke", self.next_process(COORDINATOR), "commit", offsets, fields=group)
             self.invocations[client, number] = [self.add(commit)]
 
+    @listener
     def end_outside_commit(self, client: int, number: int, request: Request, response: Response | None) -> None:
         self.complete(client, number, request, response)
 
+    @listener
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         self.complete(consumer.client, number, request, response)
 

@@ -11,6 +11,7 @@ from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.cluster.replica import Replica
+from logproof.model.declarations.hooks import listener
 from logproof.model.log.records.batch import records
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import (
@@ -97,6 +98,7 @@ class LogTracker(Observer):
         self.is_running = False
         """Whether the partitions that the cluster begins with are there."""
 
+    @listener
     def create_partition(self, partition: Partition) -> None:
         """Give a partition its name."""
         topic = partition.state.topic
@@ -139,10 +141,12 @@ class LogTracker(Observer):
         """The partition that has a name in histories."""
         return next((place for place in self.places.values() if str(place) == name), NOWHERE)
 
+    @listener
     def delete_partition(self, partition: Partition) -> None:
         """Note the deletion, after which no consumer has to receive the partition's records."""
         self.deleted.add(partition.id)
 
+    @listener
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note a batch when it is committed for the first time."""
         if batch.header.next_offset > self.ends[partition.id]:
@@ -150,13 +154,15 @@ class LogTracker(Observer):
             self.batches += 1
             if partition.id in self.committed:
                 self.committed[partition.id].append(batch)
-            for listener in self.on_commit:
-                listener(partition, batch)
+            for notify in self.on_commit:
+                notify(partition, batch)
 
+    @listener
     def elect_uncleanly(self, partition: Partition) -> None:
         """Note the unclean election, after which the partition may lack committed records."""
         self.unclean.add(partition.id)
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note which committed records a leader is asked to delete, whatever it does."""
         del request_id, now
@@ -173,6 +179,7 @@ class LogTracker(Observer):
                     self.trimmed.add(part.partition)
                     self.exact.discard(part.partition)
 
+    @listener
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
         """Note which batches were old enough, whatever the broker has removed."""
         retention_ms = replica.state.topic.retention_ms

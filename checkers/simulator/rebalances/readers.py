@@ -16,6 +16,7 @@ from typing import NamedTuple
 from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import Error, OffsetCommitResponse, Request, Response
 
@@ -120,11 +121,13 @@ class Readers(GroupObserver):
         self.commits: list[int] = []
         """When somebody heard that offsets were committed."""
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer owns more partitions."""
         for partition in partitions_of(partitions):
             self.partitions[partition].owners.append(Span(consumer.client, self.clock()))
 
+    @listener
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer owns some partitions no longer."""
         for partition in partitions_of(partitions):
@@ -132,19 +135,23 @@ class Readers(GroupObserver):
                 if span.client == consumer.client and span.end is None:
                     span.end = self.clock()
 
+    @listener
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """Others may own partitions that a consumer had."""
         self.revoke(consumer, partitions)
 
+    @listener
     def stop(self, consumer: GroupMember) -> None:
         """The process of a consumer has ended."""
         self.revoke(consumer, consumer.owned)
 
+    @listener
     def receive(self, _consumer: GroupMember, _number: int, _request: Request, response: Response | None) -> None:
         """A consumer may have heard that its offsets are committed."""
         if isinstance(response, OffsetCommitResponse) and response.error is Error.NONE:
             self.commits.append(self.clock())
 
+    @listener
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         """A consumer has polled, whether or not there were new records."""
         now = self.clock()

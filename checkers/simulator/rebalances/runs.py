@@ -29,6 +29,7 @@ from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.settings import KAFKA
 from logproof.model.cluster.settings import Settings as ClusterSettings
+from logproof.model.declarations.hooks import listener
 from logproof.model.deployment import System
 from logproof.model.events import CLIENT
 from logproof.model.protocol import OFFSETS_TOPIC, Topic
@@ -68,6 +69,7 @@ class WatchedReaders(Check):
         super().__init__(run)
         self.readers = Readers(run.system.cluster.topics[0].partitions, RECORD_INTERVAL_MS, lambda: run.now)
 
+    @listener
     def observe_group(self, _group_id: str) -> GroupObserver:
         return self.readers
 

@@ -10,6 +10,7 @@ from logproof.checkers.simulator.scripted.views import Revocation
 from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import Error, OffsetCommitRequest, Request, RequestId, Response
 
@@ -27,9 +28,11 @@ class Witness(Check):
         self.commit_errors: dict[RequestId, Error] = {}
         """The responses to commits that have reached their members."""
 
+    @listener
     def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
         self.responses[request_id] = response
 
+    @listener
     def observe_group(self, _group_id: str) -> GroupObserver:
         return GroupWitness(self)
 
@@ -40,20 +43,25 @@ class GroupWitness(GroupObserver):
     def __init__(self, witness: Witness) -> None:
         self.witness = witness
 
+    @listener
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         self.witness.polls[consumer.client] += records
 
+    @listener
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         if isinstance(request, OffsetCommitRequest):
             self.end_outside_commit(consumer.client, number, request, response)
 
+    @listener
     def end_outside_commit(self, client: int, number: int, _request: Request, response: Response | None) -> None:
         if response is not None:
             self.witness.commit_errors[RequestId(client, number)] = response.error
 
+    @listener
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         name_of = self.witness.run.log_tracker.name_of
         self.witness.revocations += (Revocation(consumer.client, name_of(one)) for one in partitions_of(partitions))
 
+    @listener
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         self.revoke(consumer, partitions)

@@ -8,6 +8,7 @@ from dataclasses import replace
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import HostedGroup
 from logproof.model.group.settings import Protocol
@@ -27,13 +28,16 @@ class Commits(Check):
         self.last_handled: dict[int, Message] = {}
         """By client."""
 
+    @listener
     def observe_group(self, _group_id: str) -> GroupObserver:
         return Acceptances(self)
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         if isinstance(request, OffsetCommitRequest) and request_id.client in self.run.deployment.clients:
             self.arrived[request_id] = self._message_of(request_id.client, request, broker)
 
+    @listener
     def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
         message = self.arrived.pop(request_id, None)
         if message is not None:
@@ -92,6 +96,7 @@ class Acceptances(GroupObserver):
     def __init__(self, commits: Commits) -> None:
         self.commits = commits
 
+    @listener
     def accept_commit(self, request_id: RequestId) -> None:
         message = self.commits.arrived.pop(request_id, None)
         if message is not None:

@@ -1,4 +1,4 @@
-"""Says which new code of an edit no run reaches, and what fails when one of its limits is small. It is no verdict."""
+"""Says which new code of an edit no run reaches, and what fails when one of its limits is small."""
 
 from __future__ import annotations
 
@@ -53,6 +53,8 @@ class Advice(msgspec.Struct, frozen=True):
     notes: list[Note]
     is_complete: bool
     """False if a process has ended early, so that another try may say more."""
+    failure: Failure | None = None
+    """A run that fails as the code is, with no constant made small."""
 
 
 def note_at(span: Span, kind: Kind, message: str) -> Note:
@@ -99,7 +101,7 @@ class Adviser:
         for limit in limits[len(tried) :]:
             message = f"`{limit.text}` was not made small, since this budget tries {quantity(len(tried), 'constant')}"
             notes.append(note_at(limit.span, "not_tried", message))
-        return Advice(notes, is_complete=not self.has_run_out_of_time)
+        return Advice(notes, not self.has_run_out_of_time, next(iter(plain.failures), None))
 
     def run(self, task: Task) -> Findings:
         findings = run_in_new_process(task, None if self.deadline == inf else max(self.deadline - now(), 0))

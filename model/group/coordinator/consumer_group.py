@@ -15,6 +15,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
+from logproof.model.declarations.hooks import Hooks
 from logproof.model.events import NEVER
 from logproof.model.group.assignors.by_sets import Topics, all_of, assign, subscribed
 from logproof.model.group.coordinator.outbox import Outbox
@@ -43,7 +44,7 @@ FIRST_EPOCH: Final = 1
 """The first member begins epoch 2, as in Kafka. Until then, the log has no epoch, and `epoch` is 0."""
 
 
-class ConsumerGroupObserver:
+class ConsumerGroupObserver(Hooks):
     """Observes every change of a group right after it happened. The base class does nothing."""
 
     def add_member(self, group: ConsumerGroup, member: int) -> None:

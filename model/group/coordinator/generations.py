@@ -15,6 +15,7 @@ from enum import Enum, auto
 from functools import reduce
 from operator import or_
 
+from logproof.model.declarations.hooks import Hooks
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import ClassicGroupMetadata, ClassicMemberMetadata, Key, Kind, Record
@@ -70,7 +71,7 @@ class Member:
     """The member's subscription, if it differs from the group's settings."""
 
 
-class ClassicGroupObserver:
+class ClassicGroupObserver(Hooks):
     """Observes every change of a group right after it happened. The base class does nothing.
 
     `requests` has the members whose requests get a response, with these requests.

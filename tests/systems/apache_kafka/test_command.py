@@ -215,7 +215,8 @@ def test_a_search_that_is_cut_short_gives_no_verdict():
         (("--kafka", "4.4.0", "--part", "controler"), "controller"),
         (("--kafka", "4.4.0", "--start", "x"), "--start can't be combined with --kafka"),
         (("--kafka", "4.4.0", "--seed", "-1"), "must be 0 or more"),
-        (("--kafka", "4.4.0", "QUO"), "--kafka does not examine QUO-1"),
+        (("--kafka", "4.4.0", "QUO"), "--kafka does not examine QUO;"),
+        (("--kafka", "4.4.0", "REP-1", "QUO-1"), "--kafka does not examine QUO-1;"),
     ],
 )
 def test_wrong_options_are_refused(arguments, message):

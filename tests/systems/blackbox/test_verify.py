@@ -232,3 +232,10 @@ def test_differences_fail_a_strict_run_unless_they_are_expected():
 @pytest.mark.parametrize(("problem", "verdict"), [({}, "holds"), ({"stuck": "no leader is elected"}, "unknown")])
 def test_a_replay_has_no_verdict_if_an_added_ending_is_stuck(problem, verdict):
     assert report_of_replay(runs_that_count([Played(())], [Played((), **problem)])).verdict == verdict
+
+
+def test_a_named_guarantee_that_is_not_checked_gives_no_verdict(monkeypatch):
+    monkeypatch.setitem(sys.modules, "confluent_kafka", None)
+    with serving() as cluster:
+        code, lines = logproof("verify", "LOG-8", "LOG-4", "--quick", "--bootstrap", cluster.bootstrap_servers)
+    assert (code, lines[-1]) == (2, "no verdict: LOG-4 was asked for, and not checked")

@@ -60,6 +60,7 @@ from logproof.checkers.simulator.workload import describe_key
 from logproof.model.client.applications import Consumer, Polled
 from logproof.model.client.fetcher import ConsumedRecord, Position, PositionObserver
 from logproof.model.cluster.partition import ALL, Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import ACKS_ALL, LATEST, ListOffsetsRequest, OffsetsResponse, Request, RequestId, Response
@@ -75,10 +76,16 @@ def broken_by_producers(run: Run) -> frozenset[Named]:
 
 def is_written_again(run: Run, partition: int) -> bool:
     """Whether a deleted partition has a record that its producer has then sent to a new topic of the same name."""
-    if partition not in run.log_tracker.deleted:
+    log_tracker = run.log_tracker
+    if partition not in log_tracker.deleted:
         return False
-    homes = partitions_by_ticket(run.deployment.seen, ())
-    tickets = numbers_of(run.log_tracker.records(partition))
+    name = log_tracker.name_of(partition)
+    successors = [later for later in log_tracker.keys if later > partition and log_tracker.name_of(later) == name]
+    # The new topic may have the record before the producer has any outcome.
+    homes = partitions_by_ticket([*run.deployment.seen, *read_all(run.deployment, log_tracker, 0, successors)], ())
+    # After an unclean election, a record may have an offset for which the tracker has another one.
+    polls = (item for item in run.deployment.seen if isinstance(item, Polled) and item.partition == partition)
+    tickets = numbers_of([*log_tracker.records(partition), *(record for poll in polls for record in poll.records)])
     return any(homes.get(ticket, partition) != partition for ticket in tickets)
 
 
@@ -92,11 +99,13 @@ class Resets(Check):
     def applies_to(cls, run: Run) -> bool:
         return run.has_cluster and any(consumer.auto_offset_reset == "latest" for consumer in run.system.consumers)
 
+    @listener
     def receive_request(self, _broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         """ListOffsets gets a response at once. A waiting DeleteRecords may get one of the same class meanwhile."""
         self.request_id = request_id
         self.request = request if isinstance(request, ListOffsetsRequest) else None
 
+    @listener
     def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
         """The specs of consumers check when they ask, and what they do with the response."""
         if self.request is not None and request_id == self.request_id and isinstance(response, OffsetsResponse):
@@ -112,6 +121,7 @@ class Seeks(PositionObserver):
         self.run = run
         self.client = client
 
+    @listener
     def seek(self, position: Position) -> None:
         self.run.log_tracker.resets[position.partition].append((self.client, position.offset))
 
@@ -125,6 +135,7 @@ class Clients(Check):
     def applies_to(cls, run: Run) -> bool:
         return run.has_cluster and bool(run.system.producers)
 
+    @listener
     def observe_positions(self, client: int) -> PositionObserver:
         return Seeks(self.run, client)
 
@@ -194,11 +205,13 @@ class Writes(Check):
             return False
         return [(topic.partitions, topic.removes_records) for topic in run.system.cluster.topics] == [(1, False)]
 
+    @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """A producer has sent a record."""
         value = int(records_of([batch])[0].value or b"")
         self.recorder.add(Event("invoke", value, "send", [["send", self.run.log_tracker.keys[partition.id], value]]), 0)
 
+    @listener
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Acknowledge a record when it is first committed."""
         (record,) = records_of([batch])

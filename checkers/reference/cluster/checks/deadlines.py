@@ -32,6 +32,7 @@ from logproof.model import protocol
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import NEVER, TimedEvent
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Generations
@@ -113,6 +114,7 @@ class GroupDeadlines(GroupObserver):
             timeout_ms = min(member.timeouts_ms or group.settings.timeouts_ms)
             self.heartbeats[request.member_id] = Heartbeat(group, len(self.events), timeout_ms)
 
+    @listener
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A member that has to give up partitions has another deadline, too."""
         if error:
@@ -134,6 +136,7 @@ class GroupDeadlines(GroupObserver):
                 DELAYS_END.violated(ENDLESS_DELAY, Place(group=self.group_id, member=f"member {member}"))
             )
 
+    @listener
     def fence(self, group: Group, member: int) -> None:
         """Note a removal that no request has caused."""
         if member not in self.heartbeats:
@@ -142,18 +145,22 @@ class GroupDeadlines(GroupObserver):
         if heartbeat.group is group and not self.check.is_handling:
             self.removals.append(Removal(member, heartbeat.event, len(self.events), heartbeat.timeout_ms))
 
+    @listener
     def expel(self, group: Generations, member: int) -> None:
         self.fence(group, member)
 
+    @listener
     def undo(self) -> None:
         """The group is what it was at some time before."""
         self.heartbeats.clear()
 
+    @listener
     def poll(self, consumer: GroupMember, records: object) -> None:
         """Note the time."""
         del records
         self.polled[consumer.client] = consumer, consumer.now
 
+    @listener
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A heartbeat says that the application polls, and only a member that is closed or hangs leaves."""
         del number
@@ -193,10 +200,12 @@ class Deadlines(Check):
     def applies_to(cls, run: Run) -> bool:
         return run.has_cluster and bool(run.system.cluster.all_groups)
 
+    @listener
     def observe_group(self, group_id: str) -> GroupObserver:
         """The rules of a group."""
         return self.groups.get(group_id) or GroupObserver()
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Check the deadlines of the coordinator. Observers of groups are not notified of classic heartbeats."""
         del request_id
@@ -257,11 +266,13 @@ class Deadlines(Check):
                         TRANSACTIONS_KEEP_THEIR_DEADLINE.violated(problem, Place(member=f"transactional id {name}"))
                     )
 
+    @listener
     def finish_request(self, broker: int, request_id: RequestId) -> None:
         """What follows is done by a timer."""
         del broker, request_id
         self.is_handling = False
 
+    @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """By itself, a coordinator aborts only an old transaction, and forgets only an old id, unless clocks jump."""
         settings = self.run.system.cluster.transactions

@@ -9,6 +9,7 @@ from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
 from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Coordinator, Group, HostedGroup
 from logproof.model.protocol import (
@@ -33,6 +34,7 @@ class Punctuality(Check):
         self.active_since_ms: dict[Coordinator | TransactionCoordinator, int] = {}
         """When each coordinator was first seen to be active."""
 
+    @listener
     def receive_request(self, broker: int, _request_id: RequestId, request: Request, now: int) -> None:
         node = self.run.cluster.brokers[broker]
         kinds = TransactionRequest, TransactionalProduceRequest, TxnOffsetCommitRequest

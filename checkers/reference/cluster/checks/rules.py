@@ -15,6 +15,7 @@ from logproof.checkers.simulator.run import Run
 from logproof.model.client.fetcher import Position
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
+from logproof.model.declarations.hooks import listener
 from logproof.model.log.records.encoded_batch import EncodedBatch
 
 
@@ -28,6 +29,7 @@ class Rules(Check):
         self.epoch_starts: dict[tuple[int, int], int] = {}
         """The first offset of each leader epoch of each partition."""
 
+    @listener
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
         """Note the time, and look at the logs of the broker."""
         self.heard_ms.setdefault((controller, epoch, None), now)
@@ -53,6 +55,7 @@ class Rules(Check):
                     )
                 )
 
+    @listener
     def expire_session(self, controller: int, epoch: int, broker: int, now: int) -> None:
         """The broker must have been silent."""
         silent_ms = now - self.heard_ms.get((controller, epoch, broker), self.heard_ms[controller, epoch, None])
@@ -61,6 +64,7 @@ class Rules(Check):
                 SESSIONS_LAST.violated(f"it was fenced after {silent_ms} ms", Place(member=f"broker {broker}"))
             )
 
+    @listener
     def reload_producers(self, replica: Replica) -> None:
         """What the replica remembers must be the end of what its log has. This rule knows no markers."""
         if self.run.system.cluster.transactions is not None and replica.partition not in self.run.log_tracker.topics:
@@ -86,10 +90,12 @@ class Rules(Check):
                 )
                 self.run.report(PRODUCER_STATE_FOLLOWS_THE_LOG.violated(problem, place))
 
+    @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note where epochs begin."""
         self.epoch_starts.setdefault((partition.id, batch.header.leader_epoch), batch.header.base_offset)
 
+    @listener
     def truncate_position(self, position: Position) -> None:
         """The epoch of the position must have begun before it."""
         start = self.epoch_starts.get((position.partition, position.offset_epoch), -1)

@@ -13,6 +13,7 @@ from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import Event
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import Request, RequestId, Response
@@ -52,14 +53,17 @@ class Services(Check):
             self.where = broker, None
             self.rules.compare_memory(broker)
 
+    @listener
     def create_partition(self, partition: Partition) -> None:
         """Note the journal of a partition."""
         if self.run.log_tracker.is_running and isinstance(partition.observer, PartitionStates):
             self.logs.journals[partition.id] = partition.observer
 
+    @listener
     def elect_uncleanly(self, partition: Partition) -> None:
         self.logs.unclean.add(partition.id)
 
+    @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Check a batch."""
         self.where = None, partition.id
@@ -67,20 +71,24 @@ class Services(Check):
         ahead_ms = self.run.scheduler.clocks.get(leader.number, 0) if leader else 0
         self.rules.append(partition, batch, self.run.now + ahead_ms)
 
+    @listener
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note outcomes of transactions, and markers."""
         self.rules.transactions.commit(partition, batch)
 
+    @listener
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
         """Check retention and compaction."""
         self.where = replica.number, replica.partition
         self.rules.removals.clean(replica, before, now)
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note a request."""
         self.where = broker, None
         self.rules.receive_request(broker, request_id, request, now)
 
+    @listener
     def finish_request(self, broker: int, request_id: RequestId) -> None:
         """Check what a coordinator has written."""
         del request_id
@@ -88,12 +96,14 @@ class Services(Check):
         self.rules.finish_request()
         self.rules.records.partition = None
 
+    @listener
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
         """Check a response."""
         self.where = broker, None
         self.rules.send_response(broker, request_id, response)
         self.rules.records.partition = None
 
+    @listener
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
         """A controller is checked whenever it checks the sessions."""
         del epoch, now

@@ -24,6 +24,7 @@ from logproof.model.client.processor import Processor
 from logproof.model.cluster.controller_quorum import ControllerQuorum
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.deployment import System
 from logproof.model.events import CONTROLLER, Message
 from logproof.model.log.records.batch import records
@@ -47,6 +48,7 @@ class PartitionSpecs(Check):
         for partition in self.run.cluster.partitions.values():
             self.create_partition(partition)
 
+    @listener
     def create_partition(self, partition: Partition) -> None:
         """Let another instance of the spec follow a new partition."""
         if self.run.log_tracker.is_running:
@@ -72,11 +74,13 @@ class WatchedQuorum(QuorumStates):
         self.contacts: dict[int, tuple[int, set[int]]] = {}
         """For each epoch, when the time of the leader ends, and who has fetched since it began."""
 
+    @listener
     def park_fetch(self, leader: int, follower: int) -> None:
         """A fetch waits."""
         self.waiting[follower] = self.quorum.fetches[follower]
         self.hear(leader, follower)
 
+    @listener
     def handle_fetch(self, leader: int, follower: int) -> None:
         """A leader has counted or responded to a fetch."""
         super().handle_fetch(leader, follower)
@@ -138,6 +142,7 @@ class QuorumSpec(Check):
     def applies_to(cls, run: Run) -> bool:
         return quorum_of(run) is not None
 
+    @listener
     def observe_quorum(self) -> QuorumObserver:
         """The journal."""
         return self.states
@@ -179,10 +184,12 @@ class GroupSpecs(Check):
         now = self.run.scheduler.event_ms
         return now - min((time_ms for _, time_ms in self.run.events[event:]), default=now)
 
+    @listener
     def observe_group(self, group_id: str) -> GroupObserver:
         """The journal of a group."""
         return self.groups[group_id].observers if group_id in self.groups else GroupObserver()
 
+    @listener
     def create_partition(self, partition: Partition) -> None:
         """End the journals whose bounds are too small for the new partition."""
         self.partitions.append(str(self.run.log_tracker.places[partition.id]))
@@ -192,6 +199,7 @@ class GroupSpecs(Check):
             if partition.state.topic.name in group.settings.topics:
                 group.end_journal("a group reads more partitions than a journal can have")
 
+    @listener
     def delete_partition(self, partition: Partition) -> None:
         """Groups may lose their log."""
         if partition.state.topic.name != OFFSETS_TOPIC:
@@ -201,6 +209,7 @@ class GroupSpecs(Check):
             group.journal.undecided.clear()
             group.journal.is_excused = True
 
+    @listener
     def elect_uncleanly(self, partition: Partition) -> None:
         """Groups may lose the end of their log."""
         self.delete_partition(partition)
@@ -213,6 +222,7 @@ class GroupSpecs(Check):
             if partition is self.run.cluster.offsets_partition(name):
                 group.journal.commit(batch.header.leader_epoch, batch.header.next_offset)
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note what a request does to sessions, or show it to the spec of a group that has no journal any more."""
         del request_id, now
@@ -225,6 +235,7 @@ class GroupSpecs(Check):
         elif group and (served := group.group_on(self.run.cluster, broker)):
             group.sessions.receive_request(served, request)
 
+    @listener
     def finish_request(self, broker: int, request_id: RequestId) -> None:
         """The group's spec has checked the steps of the request, and those of timers before it."""
         del request_id
@@ -252,6 +263,7 @@ class ShareSpecs(Check):
     def applies_to(cls, run: Run) -> bool:
         return run.has_cluster and run.system.cluster.share is not None
 
+    @listener
     def observe_share(self, group_id: str, partition: int) -> ShareObserver:
         """Begin the journal of a share group in a partition."""
         run = self.run
@@ -270,6 +282,7 @@ class ShareSpecs(Check):
             for record in records(batch.data):
                 self.journals[record.key].commit(SNAPSHOTS.decode(record.value or b""))
 
+    @listener
     def delete_partition(self, partition: Partition) -> None:
         """Groups may lose their states."""
         if partition.state.topic.name == SHARE_STATE_TOPIC:
@@ -277,6 +290,7 @@ class ShareSpecs(Check):
             for states in self.journals.values():
                 states.stopped = self.stopped
 
+    @listener
     def elect_uncleanly(self, partition: Partition) -> None:
         """Groups may lose their last states."""
         self.delete_partition(partition)
@@ -288,6 +302,7 @@ class ShareSpecs(Check):
 class ClientSpecs(Check):
     """`transactions.producer` for each producer with sequence numbers, and `offsets.consumer` for consumers."""
 
+    @listener
     def observe_positions(self, client: int) -> PositionObserver:
         """The journal of a consumer."""
         states = ConsumerStates(self.run.events)

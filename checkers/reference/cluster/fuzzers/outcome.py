@@ -30,6 +30,7 @@ from logproof.checkers.simulator.statistics.sizes import counts_of, sizes_of
 from logproof.checkers.simulator.story import build_story
 from logproof.checkers.simulator.story.last_events import repeat
 from logproof.model import protocol
+from logproof.model.declarations.hooks import listener
 from logproof.model.protocol import Error, Request, RequestId, Response
 from logproof.specs.catalogue.assumptions import RUNS_FIT_THE_SPECS
 
@@ -90,6 +91,7 @@ class Traffic(Check):
     def applies_to(cls, _run: Run) -> bool:
         return True
 
+    @listener
     def receive_request(self, _broker: int, _request_id: RequestId, request: Request, _now: int) -> None:
         kind = type(request)
         self.forms.add((kind, ""))
@@ -97,6 +99,7 @@ class Traffic(Check):
             if getattr(request, field) != default:
                 self.forms.add((kind, field))
 
+    @listener
     def send_response(self, _broker: int, _request_id: RequestId, response: Response) -> None:
         self.errors.add(response.error)
         if isinstance(response, protocol.TopicsResponse):

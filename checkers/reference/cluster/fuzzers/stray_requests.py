@@ -25,6 +25,7 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.model import protocol
 from logproof.model.cluster import events
 from logproof.model.cluster.broker import Broker
+from logproof.model.declarations.hooks import listener
 from logproof.model.deployment import OUTSIDE, System
 from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Request, RequestId
 
@@ -50,6 +51,7 @@ class RecentRequests(Check):
         super().__init__(run)
         self.by_type: dict[type, deque[tuple[int, Request]]] = {}
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         if request_id.client != OUTSIDE and isinstance(request, REPEATED_TYPES):
             self.by_type.setdefault(type(request), deque(maxlen=REMEMBERED_PER_TYPE)).append((broker, request))

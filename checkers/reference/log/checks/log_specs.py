@@ -15,6 +15,7 @@ from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.messages import FetchRequest
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
+from logproof.model.declarations.hooks import listener
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import ACKS_ALL, Fetched, FoundOffset
 from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS
@@ -29,19 +30,23 @@ class Reads(PositionObserver):
         self.offsets: dict[int, int] = {}
         """Each position as it was last seen."""
 
+    @listener
     def assign(self, position: Position, _offset: int, _epoch: int) -> None:
         self.seek(position)
 
+    @listener
     def take_result(self, position: Position, _query: Query, result: Fetched | FoundOffset) -> None:
         """Only the response to ListOffsets or to OffsetForLeaderEpoch may move a position."""
         if isinstance(result, FoundOffset) and position.offset != self.offsets[position.partition]:
             self.seek(position)
 
+    @listener
     def seek(self, position: Position) -> None:
         self.offsets[position.partition] = position.offset
         if journal := self.journals.get(position.partition):
             journal.seek(self.client, position.offset)
 
+    @listener
     def hand_over(self, position: Position, _count: int, taken: Sequence[ConsumedRecord]) -> None:
         self.offsets[position.partition] = position.offset
         if journal := self.journals.get(position.partition):
@@ -56,6 +61,7 @@ class LogSpecs(Check):
         self.journals: dict[int, LogStates] = {}
         run.log_tracker.on_commit.append(self.note_commit)
 
+    @listener
     def create_partition(self, partition: Partition) -> None:
         if topic := self.run.log_tracker.topics.get(partition.id):
             journal = LogStates(self.run.events, is_compacted=topic.is_compacted)
@@ -64,6 +70,7 @@ class LogSpecs(Check):
             checker.ids = {"producer": journal.producers, "consumer": journal.consumers, "replica": journal.replicas}
             self.spec_checkers.append(checker)
 
+    @listener
     def elect_uncleanly(self, partition: Partition) -> None:
         """The spec assumes clean elections."""
         if journal := self.journals.get(partition.id):
@@ -75,20 +82,25 @@ class LogSpecs(Check):
             journal.is_compacted |= partition.state.topic.is_compacted
             journal.commit(batch)
 
+    @listener
     def learn_outcome(self, client: int, settings: ProducerSettings, delivery: Delivery) -> None:
         is_durable = settings.acks == ACKS_ALL and delivery.outcome is SendOutcome.ACKNOWLEDGED
         if is_durable and (journal := self.journals.get(delivery.partition)):
             journal.acknowledge(client, delivery, is_idempotent=settings.enable_idempotence)
 
+    @listener
     def observe_positions(self, client: int) -> PositionObserver:
         return Reads(client, self.journals)
 
+    @listener
     def clean(self, replica: Replica, _before: Sequence[EncodedBatch], _now: int) -> None:
         self.read_log_start(replica)
 
+    @listener
     def empty_replica(self, replica: Replica) -> None:
         self.read_log_start(replica)
 
+    @listener
     def count_fetch(self, leader: Replica, request: FetchRequest, _now: int) -> None:
         """DeleteRecords moves the start of a leader's log, and each fetch that of a follower's."""
         if leader.partition in self.journals:

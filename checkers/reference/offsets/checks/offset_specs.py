@@ -23,6 +23,7 @@ from logproof.checkers.simulator.run import Run
 from logproof.model.client.fetcher import PositionObserver, ReadRequest
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import CLIENT
 from logproof.model.group.settings import Settings
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -56,9 +57,11 @@ class OffsetSpecs(Check):
         cluster = self.run.system.cluster
         return next((group for group in cluster.all_groups if group.group_id == group_id), cluster.group_defaults)
 
+    @listener
     def observe_group(self, group_id: str) -> GroupObserver:
         return self.steps.group(group_id)
 
+    @listener
     def observe_positions(self, client: int) -> PositionObserver:
         group_id = self.group_ids.get(client)
         return PositionObserver() if group_id is None else MemberPositions(client, self.steps.group(group_id))
@@ -108,13 +111,16 @@ class OffsetSpecs(Check):
 
     # -- topics
 
+    @listener
     def create_partition(self, partition: Partition) -> None:
         self.steps.create_partition(partition.id, partition.state.topic.name, partition.state.index)
 
+    @listener
     def delete_partition(self, partition: Partition) -> None:
         self.steps.delete_partition(partition.id)
         self.lose_records(partition, GROUP_STAYS)
 
+    @listener
     def elect_uncleanly(self, partition: Partition) -> None:
         self.lose_records(partition, CLEAN_ELECTIONS)
 
@@ -129,15 +135,18 @@ class OffsetSpecs(Check):
 
     # -- requests
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         self.steps.receive_request(request_id, request)
         if isinstance(request, ReadRequest) and request_id.client in self.group_ids:
             journals = self.end_to_end_journals[self.group_ids[request_id.client]]
             note_queries(self.run.cluster.brokers[broker].replicas, request_id.client, request, journals)
 
+    @listener
     def finish_request(self, _broker: int, _request_id: RequestId) -> None:
         self.steps.finish_request()
 
+    @listener
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
         if request := self.steps.requests.get(request_id):
             coordinator = self.run.cluster.brokers[broker].groups.coordinator_of(request.group_id)
@@ -145,6 +154,7 @@ class OffsetSpecs(Check):
 
     # -- the log
 
+    @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         if partition.state.topic.name == OFFSETS_TOPIC:
             self.steps.append(partition.id, batch, partial(self.is_deleted_for_writer, partition, batch))

@@ -12,6 +12,7 @@ from typing import Final
 from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.oracle.spec_checker import Journal
 from logproof.model.client.fetcher import ConsumedRecord, FetchState, Position, PositionObserver, Query
+from logproof.model.declarations.hooks import listener
 from logproof.model.log.records.batch import ITEMS_MAX, BatchHeader, checked_records
 from logproof.model.log.validation import split_batches
 from logproof.model.protocol import (
@@ -128,6 +129,7 @@ class ConsumerStates(PositionObserver, Journal):
         write = self.columns[number], POSITION_COLUMNS, *values
         self.add((self.oracle.numbers[action], number, *arguments, write_count, *write))
 
+    @listener
     def assign(self, position: Position, offset: int, epoch: int) -> None:
         """With auto.offset.reset=earliest, a consumer tries offset 0 first."""
         numbers = self.numbers
@@ -140,10 +142,12 @@ class ConsumerStates(PositionObserver, Journal):
             offset = 0
         self.write("assign", position, self.in_spec(offset), epoch, policy != "none")
 
+    @listener
     def seek(self, position: Position) -> None:
         """After a seek, the consumer begins anew, without an epoch."""
         self.assign(position, position.offset, NO_EPOCH)
 
+    @listener
     def hear_of_leader(self, position: Position, leader: Leader) -> None:
         """The consumer has learned of a leader, which may be older than the one that it knows."""
         fetched = position.fetched
@@ -153,6 +157,7 @@ class ConsumerStates(PositionObserver, Journal):
         else:
             self.write("hear_of_leader", position, leader.epoch)
 
+    @listener
     def send_request(self, position: Position, broker: int, query: Query) -> None:
         """Only a fetch may go to another broker than the leader."""
         partition = position.partition
@@ -172,6 +177,7 @@ class ConsumerStates(PositionObserver, Journal):
             requested = NONE
         self.write("ask", position, stage, requested, query.current_leader_epoch, is_right_broker)
 
+    @listener
     def take_result(self, position: Position, query: Query, result: Fetched | FoundOffset) -> None:
         """Of the errors, only OFFSET_OUT_OF_RANGE changes a position. A fetch without batches changes none."""
         partition = position.partition
@@ -198,6 +204,7 @@ class ConsumerStates(PositionObserver, Journal):
         else:
             self.write("reset", position, self.in_spec(result.offset))
 
+    @listener
     def hand_over(self, position: Position, count: int, taken: Sequence[ConsumedRecord]) -> None:
         """The application has asked for this many records, and may get fewer.
 

@@ -9,6 +9,7 @@ from logproof.checkers.reference.offsets.mapping.offset_states import Offset, Of
 from logproof.model.client.fetcher import ConsumedRecord, Position, PositionObserver, Query, Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.metadata import Metadata
 from logproof.model.protocol import (
@@ -108,6 +109,7 @@ class GroupJournals(GroupObserver):
         journal.write_commit(commit, value)
         return commit
 
+    @listener
     def read_offsets(self, request_id: RequestId, response: OffsetFetchResponse, epoch: int) -> None:
         if self.on_read is not None:
             self.on_read(request_id, response, epoch)
@@ -124,18 +126,22 @@ class GroupJournals(GroupObserver):
 
     # -- a coordinator's search for the offsets of deleted topics counts once its log is committed
 
+    @listener
     def check_offsets(self, metadata: Metadata) -> None:
         self.checked_deletions = [partition for partition in self.journals if metadata.is_deleted(partition)]
 
+    @listener
     def undo(self) -> None:
         self.checked_deletions = []
 
+    @listener
     def append(self, epoch: int, end_offset: int) -> None:
         if self.checked_deletions:
             self.awaited_checks[epoch, end_offset] = self.checked_deletions
             self.checked_deletions = []
             self.commit(*self.committed_end)
 
+    @listener
     def commit(self, leader_epoch: int, end_offset: int) -> None:
         self.committed_end = leader_epoch, end_offset
         is_removed = False  # a tombstone has had its own step
@@ -144,17 +150,20 @@ class GroupJournals(GroupObserver):
 
     # -- members
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         if consumer.client in self.clients:
             for partition in partitions_of(partitions):
                 self[partition].take(consumer.client)
 
+    @listener
     def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """Without automatic commits, a member makes no last commit, so its handover promises nothing."""
         self.give_up(
             consumer, partitions, "member_hand_over" if consumer.settings.enable_auto_commit else "member_drop"
         )
 
+    @listener
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         for request in consumer.requests:
             if isinstance(request, OffsetCommitRequest) and consumer.client in self.clients:
@@ -169,6 +178,7 @@ class GroupJournals(GroupObserver):
             if reader is not None and journal.shifted(value.offset) <= reader.processed:
                 self.queued_commits[client, partition, value] = journal.send_commit(client, value)
 
+    @listener
     def stop(self, consumer: GroupMember) -> None:
         self.lose(consumer, consumer.owned)
 
@@ -177,6 +187,7 @@ class GroupJournals(GroupObserver):
             for partition in partitions_of(partitions):
                 self[partition].give_up(consumer.client, action)
 
+    @listener
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         """An application that commits first processes these records in this poll, and any other in the next."""
         if consumer.client not in self.clients:
@@ -196,9 +207,11 @@ class GroupJournals(GroupObserver):
             if listener := self.record_listeners.get(partition):
                 listener(client, returned)
 
+    @listener
     def process(self, consumer: GroupMember) -> None:
         self.poll(consumer, [])
 
+    @listener
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         client = consumer.client
         if client not in self.clients:
@@ -210,6 +223,7 @@ class GroupJournals(GroupObserver):
             for journal in self.journals.values():
                 journal.answers.pop(client, None)
 
+    @listener
     def receive(self, consumer: GroupMember, _number: int, request: Request, response: Response | None) -> None:
         """A refusal counts from when it is sent, since the member has acted on it by now."""
         if isinstance(request, OffsetCommitRequest) and response is None:
@@ -228,14 +242,17 @@ class MemberPositions(PositionObserver):
         self.client = client
         self.group = group
 
+    @listener
     def assign(self, position: Position, offset: int, epoch: int) -> None:
         if position.settings.auto_offset_reset == "latest":
             self.group[position.partition].latest_clients.add(self.client)
         self.group[position.partition].begin(self.client, offset, epoch)
 
+    @listener
     def seek(self, position: Position) -> None:
         self.group[position.partition].seek(self.client, position.offset)
 
+    @listener
     def take_result(self, position: Position, _query: Query, result: Fetched | FoundOffset) -> None:
         """Only the response to ListOffsets or to OffsetForLeaderEpoch may move a position."""
         if isinstance(result, FoundOffset):

@@ -22,6 +22,7 @@ from logproof.checkers.results.violation import Place, Property
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.controller_quorum import ControllerQuorum
+from logproof.model.declarations.hooks import listener
 from logproof.model.quorum.messages import Entry
 from logproof.model.quorum.node import Node, Role
 from logproof.model.quorum.observer import Observer as QuorumObserver
@@ -80,12 +81,15 @@ class QuorumRules(QuorumObserver):
             )
             self.report(COMMITTED_ENTRIES_ARE_DURABLE, leader.number, problem)
 
+    @listener
     def flush(self, leader: int) -> None:
         self.note_commits(self.nodes[leader])
 
+    @listener
     def handle_fetch(self, leader: int, _follower: int) -> None:
         self.note_commits(self.nodes[leader])
 
+    @listener
     def take_response(self, follower: int, _offset: int) -> None:
         """The follower is about to apply the entries below its high watermark."""
         node = self.nodes[follower]
@@ -99,6 +103,7 @@ class QuorumRules(QuorumObserver):
                     f"it applies another entry at offset {offset} than the leader has",
                 )
 
+    @listener
     def take_snapshot(self, number: int) -> None:
         snapshot = self.nodes[number].log.snapshot
         if SNAPSHOTS_REPLACE_THEIR_PREFIX.fails_if(snapshot.size != snapshot.offset):
@@ -109,9 +114,11 @@ class QuorumRules(QuorumObserver):
 
     # -- changes of the voters
 
+    @listener
     def add_voter(self, leader: int, _voter: int) -> None:
         self.check_voters(self.nodes[leader])
 
+    @listener
     def remove_voter(self, leader: int, _voter: int) -> None:
         self.check_voters(self.nodes[leader])
 
@@ -125,6 +132,7 @@ class QuorumRules(QuorumObserver):
 
     # -- elections
 
+    @listener
     def start_election(self, voter: int) -> None:
         nodes = self.nodes.values()
         starter = self.nodes[voter]
@@ -148,27 +156,35 @@ class QuorumRules(QuorumObserver):
         if node.leads and self.leaders.get(node.epoch) != number:
             self.check_new_leader(node)
 
+    @listener
     def handle_vote(self, voter: int, _candidate: int) -> None:
         self.change_role(voter)
 
+    @listener
     def take_vote(self, candidate: int, _voter: int) -> None:
         self.change_role(candidate)
 
+    @listener
     def learn_epoch(self, node: int, _epoch: int) -> None:
         self.change_role(node)
 
+    @listener
     def learn_leader(self, node: int, _epoch: int) -> None:
         self.change_role(node)
 
+    @listener
     def miss_leader(self, node: int) -> None:
         self.change_role(node)
 
+    @listener
     def resign(self, leader: int) -> None:
         self.change_role(leader)
 
+    @listener
     def restart(self, node: int, _kept: int) -> None:
         self.change_role(node)
 
+    @listener
     def lose_disk(self, node: int) -> None:
         self.change_role(node)
 
@@ -222,6 +238,7 @@ class Controllers(Check):
     def applies_to(cls, run: Run) -> bool:
         return quorum_of(run) is not None
 
+    @listener
     def observe_quorum(self) -> QuorumObserver:
         return self.rules
 

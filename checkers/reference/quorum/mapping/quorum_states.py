@@ -19,6 +19,7 @@ from logproof.checkers.environment.capacities import FETCH_SIZE, NODES
 from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.oracle.spec_checker import Journal
 from logproof.checkers.reference.quorum.mapping.quorum_oracle import CAPACITY_MAX, oracle_of_all
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import CONTROLLER
 from logproof.model.quorum.messages import DivergingResponse, Entry, Fetch, FetchResponse, Snapshot
 from logproof.model.quorum.node import Node, Role
@@ -254,43 +255,53 @@ class QuorumStates(Observer, Journal):
         """All that an election may touch."""
         return *self.role_parts(number), self.ballot_part(number), *self.leader_parts(number)
 
+    @listener
     def start_election(self, voter: int) -> None:
         """A voter has become prospective, or even the leader."""
         self.write("voter_start_election", (voter - CONTROLLER,), *self.election_parts(voter))
 
+    @listener
     def lose_pre_vote(self, voter: int) -> None:
         """A prospective voter has given up."""
         self.write("prospective_lose_pre_vote", (voter - CONTROLLER,), *self.role_parts(voter))
 
+    @listener
     def handle_vote(self, voter: int, candidate: int) -> None:
         """A voter has entered the candidate's epoch, or has voted for it."""
         parts = *self.role_parts(voter), self.ballot_part(candidate)
         self.write("voter_handle_vote_request", (voter - CONTROLLER, candidate - CONTROLLER), *parts)
 
+    @listener
     def take_vote(self, candidate: int, voter: int) -> None:
         """A candidate has received a vote, and may have won."""
         arguments = candidate - CONTROLLER, voter - CONTROLLER
         self.write("candidate_handle_vote_response", arguments, *self.election_parts(candidate))
 
+    @listener
     def learn_epoch(self, node: int, epoch: int) -> None:
         """A node has heard of a later epoch."""
         self.write("voter_learn_epoch", (node - CONTROLLER, epoch), *self.role_parts(node))
 
+    @listener
     def learn_leader(self, node: int, epoch: int) -> None:
         """A node has heard of the leader of an epoch."""
         self.write("voter_learn_leader", (node - CONTROLLER, epoch), *self.role_parts(node))
 
+    @listener
     def miss_leader(self, node: int) -> None:
         """An observer no longer hears from its leader."""
         self.write("observer_miss_leader", (node - CONTROLLER,), self.role_part(node))
 
+    @listener
     def resign(self, leader: int) -> None:
         self.write("leader_resign", (leader - CONTROLLER,), *self.role_parts(leader))
 
+    @listener
     def leave_epoch(self, node: int) -> None:
         """A leader that resigned has entered the next epoch."""
         self.write("resigned_leave_epoch", (node - CONTROLLER,), *self.role_parts(node))
 
+    @listener
     def restart(self, node: int, kept: int) -> None:
         """A node has restarted. A follower or a candidate may resume its role or not, and each choice is an action."""
         restarted: Node = self.quorum.nodes[node]
@@ -300,6 +311,7 @@ class QuorumStates(Observer, Journal):
         parts = *self.role_parts(node), *self.blank_parts(node), *ballots, *self.leader_parts(node)
         self.write(action, (node - CONTROLLER, kept), *parts)
 
+    @listener
     def lose_disk(self, node: int) -> None:
         """A node has started with an empty disk."""
         parts = *self.role_parts(node), self.snapshot_part(node), *self.blank_parts(node), self.lost_part()
@@ -310,14 +322,17 @@ class QuorumStates(Observer, Journal):
         lost = [number for number, node in self.quorum.nodes.items() if node.has_lost_disk]
         return self.lost_disks, 1, spec_set(lost)
 
+    @listener
     def add_voter(self, leader: int, voter: int) -> None:
         """A leader has appended a set of voters with one more."""
         self.write("leader_add_voter", (leader - CONTROLLER, voter - CONTROLLER), *self.append_parts(leader))
 
+    @listener
     def remove_voter(self, leader: int, voter: int) -> None:
         """A leader has appended a set of voters with one less."""
         self.write("leader_remove_voter", (leader - CONTROLLER, voter - CONTROLLER), *self.append_parts(leader))
 
+    @listener
     def take_snapshot(self, node: int) -> None:
         """A node has replaced the start of its log by a snapshot."""
         parts = self.snapshot_part(node), *self.blank_parts(node), self.offsets_part(node)
@@ -329,18 +344,22 @@ class QuorumStates(Observer, Journal):
         head = self.ends[leader - CONTROLLER], LOG_END_COLUMNS, log.end_offset, voter_set(log.voters)
         return self.log_part(leader, log.end_offset - 1), head
 
+    @listener
     def append(self, leader: int) -> None:
         """A leader has appended an entry."""
         self.write("leader_append", (leader - CONTROLLER,), *self.append_parts(leader))
 
+    @listener
     def flush(self, leader: int) -> None:
         """A leader has flushed its log."""
         self.write("leader_flush", (leader - CONTROLLER,), self.offsets_part(leader), *self.committed_parts(leader))
 
+    @listener
     def fetch(self, follower: int) -> None:
         """A follower has sent a fetch."""
         self.write("follower_fetch", (follower - CONTROLLER,), *self.fetch_parts(follower))
 
+    @listener
     def handle_fetch(self, leader: int, follower: int) -> None:
         """A leader has responded to a fetch, or has counted it."""
         response = self.quorum.fetches[follower].response
@@ -348,6 +367,7 @@ class QuorumStates(Observer, Journal):
         parts = self.offsets_part(leader), *self.fetch_parts(follower), *self.committed_parts(leader)
         self.write("leader_handle_fetch", (leader - CONTROLLER, follower - CONTROLLER, size), *parts)
 
+    @listener
     def take_response(self, follower: int, offset: int) -> None:
         """A follower has appended entries, or truncated its log."""
         parts = (

@@ -34,6 +34,7 @@ from logproof.model.client.group_member import GroupMember
 from logproof.model.client.network_client import IDS_PER_MS
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Generations, MemberRequests
 from logproof.model.group.partitions import PartitionSet, partitions_of
@@ -113,6 +114,7 @@ class GroupRules(GroupObserver):
         member = None if client is None else f"consumer {client}"
         self.run.report(rule.violated(problem, replace(place, group=self.group_id, member=member)))
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer begins to read partitions."""
         for partition in partitions_of(partitions):
@@ -128,12 +130,14 @@ class GroupRules(GroupObserver):
                 turn = last.turn if last.client == consumer.client else last.turn + 1
                 self.ownerships[partition] = Ownership(consumer.generation, consumer.client, turn)
 
+    @listener
     def seek(self, consumer: GroupMember, partition: int, offset: int) -> None:
         """After a seek ahead, the group may skip records. After any seek, it may commit a lower offset."""
         self.broken.add(assumptions.RISING_RESETS)
         if offset > consumer.positions[partition].offset:
             self.broken.add(assumptions.RESET_TO_EARLIEST)
 
+    @listener
     def send_outside_commit(self, client: int, number: int, request: OffsetCommitRequest) -> None:
         """It excuses nothing unless a coordinator accepts it."""
         self.outside_commits[RequestId(client, number)] = request
@@ -153,11 +157,13 @@ class GroupRules(GroupObserver):
         """How often a partition has gone to another client."""
         return self.ownerships[partition].turn
 
+    @listener
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """The coordinator has taken partitions away, so it must refuse earlier commits of them."""
         keys = ((consumer.client, partition) for partition in partitions_of(partitions))
         self.revoked |= {key: self.history.assigned_generations[key] for key in keys}
 
+    @listener
     def add_member(self, group: ConsumerGroup, member: int) -> None:
         """The coordinator must refuse commits for what a member had before it was removed."""
         del group
@@ -166,11 +172,13 @@ class GroupRules(GroupObserver):
             if client in clients:
                 self.revoked[client, partition] = generation
 
+    @listener
     def return_member(self, group: ConsumerGroup, old: int, new: int) -> None:
         """The coordinator must refuse commits for what a static member had before another process replaced it."""
         del old
         self.add_member(group, new)
 
+    @listener
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """Note a commit."""
         if isinstance(request, OffsetCommitRequest):
@@ -182,6 +190,7 @@ class GroupRules(GroupObserver):
             }
             self.turns_of_commits[RequestId(consumer.client, number)] = turns
 
+    @listener
     def accept_commit(self, request_id: RequestId) -> None:
         """Nobody else may have owned a partition since the commit was sent.
 
@@ -206,6 +215,7 @@ class GroupRules(GroupObserver):
                 if not was_revoked and generation != self.history.assigned_generations[key]:
                     self.late_commits.add(partition)
 
+    @listener
     def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """A group may be larger than `group.max.size` only because of static members that are away."""
         if GROUP_KEEPS_ITS_SIZE.fails_if(len(requests) > group.settings.group_max_size):
@@ -215,6 +225,7 @@ class GroupRules(GroupObserver):
                 None,
             )
 
+    @listener
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """Some errors need a cause."""
         error = None if response is None else response.error
@@ -231,16 +242,19 @@ class GroupRules(GroupObserver):
         elif is_fenced and not may_be_fenced and not isinstance(request, ConsumerGroupHeartbeatRequest):
             self.report(STATIC_MEMBERS_KEEP_THEIR_PLACE, "it was fenced by an earlier request of its own", client)
 
+    @listener
     def expire(self, before_ms: int, partitions: Collection[int]) -> None:
         """Offsets may expire if nobody has used the group since `before_ms`, as the clocks show."""
         error_ms = CLOCK_ERROR_MS if has_gone_back(self.run.events) else 0
         if before_ms + error_ms > self.used_ms:
             self.history.reset_offsets(partitions)
 
+    @listener
     def delete_offsets(self, partitions: Collection[int]) -> None:
         """The group starts over in these partitions."""
         self.history.reset_offsets(partitions)
 
+    @listener
     def remove_group(self) -> None:
         """A member that has not heard of its removal may be of the same generation as a new one."""
         self.void(assumptions.GROUP_STAYS, "the group was removed, and its generations began anew")
@@ -250,10 +264,12 @@ class GroupRules(GroupObserver):
         self.broken.add(assumption)
         self.run.expected_stalls.setdefault(f"the history of group {self.group_id}", reason)
 
+    @listener
     def request_in_vain(self, _request: Request) -> None:
         """Note the event."""
         self.late_event = len(self.run.events)
 
+    @listener
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A coordinator takes an old heartbeat of KIP-848 for news of what the member owns, as Apache Kafka's does."""
         if not error:
@@ -264,6 +280,7 @@ class GroupRules(GroupObserver):
             if is_late and (earlier_group is not group or held & ~held_now):
                 self.void(assumptions.NO_LATE_HEARTBEAT, LATE_HEARTBEAT)
 
+    @listener
     def undo(self) -> None:
         """The group is what it was at some time before."""
         self.held.clear()
@@ -307,6 +324,7 @@ class Groups(Check):
     def applies_to(cls, run: Run) -> bool:
         return run.has_cluster and bool(run.system.cluster.groups)
 
+    @listener
     def observe_group(self, group_id: str) -> GroupObserver:
         """The history of a group, and then its rules."""
         rules = self.groups.get(group_id)
@@ -314,10 +332,12 @@ class Groups(Check):
             return GroupObserver()
         return combine(GroupObserver, (rules.history, rules, rules.members, Revocations(self.run)))
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         if isinstance(request, ConsumerGroupHeartbeatRequest | SyncGroupRequest) and request.group_id in self.groups:
             self.groups[request.group_id].members.note_request(broker, request_id, request)
 
+    @listener
     def delete_partition(self, partition: Partition) -> None:
         """Groups may lose their log."""
         if partition.state.topic.name == OFFSETS_TOPIC:

@@ -17,6 +17,7 @@ from logproof.checkers.results.violation import Place, Property
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import State
@@ -77,12 +78,14 @@ class MemberRules(GroupObserver):
         member = None if client is None else f"consumer {client}"
         self.run.report(rule.violated(problem, replace(place or Place(), group=self.group_id, member=member)))
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         for partition in partitions_of(partitions):
             generation, _ = self.last_owners.get(partition, (0, consumer.client))
             if consumer.generation >= generation:
                 self.last_owners[partition] = consumer.generation, consumer.client
 
+    @listener
     def poll(self, consumer: GroupMember, _records: object) -> None:
         """A member that has not heard of its removal reads on, but in an earlier generation."""
         log_tracker = self.run.log_tracker
@@ -106,6 +109,7 @@ class MemberRules(GroupObserver):
         if expectation is not None:
             self.expectations[request_id] = expectation
 
+    @listener
     def receive(self, consumer: GroupMember, number: int, _request: Request, response: Response | None) -> None:
         expectation = self.expectations.pop(RequestId(consumer.client, number), None)
         if expectation is None or response is None:

@@ -9,6 +9,7 @@ from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model import protocol
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.coordinator import Coordinator, Group
 from logproof.model.group.coordinator.generations import Generations, State
@@ -45,6 +46,7 @@ class Membership(Check):
         self.first_joins: dict[tuple[int, RequestId], str] = {}
         """The group of each request that has found no members, until its response."""
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         if not isinstance(request, protocol.GroupRequest):
             return
@@ -60,6 +62,7 @@ class Membership(Check):
             if is_empty and request.group_id not in coordinator.configured:
                 self.first_joins[broker, request_id] = request.group_id
 
+    @listener
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
         if self.leave is not None and self.leave.request_id == request_id and response.error:
             self.leave = None
@@ -73,6 +76,7 @@ class Membership(Check):
                 )
             )
 
+    @listener
     def finish_request(self, _broker: int, _request_id: RequestId) -> None:
         if self.leave is None:
             return

@@ -12,6 +12,7 @@ from logproof.checkers.results.violation import Place, Property
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Protocol
 from logproof.model.protocol import (
@@ -33,24 +34,29 @@ class Revocations(GroupObserver):
         self.revoked = defaultdict[GroupMember, PartitionSet](int)
         """What each member has given up since it was last checked."""
 
+    @listener
     def send(self, consumer: GroupMember, _number: int, request: Request) -> None:
         is_eager_join = consumer.settings.protocol is Protocol.EAGER and isinstance(request, JoinGroupRequest)
         if is_eager_join and EAGER_MEMBERS_REVOKE_ALL.fails_if(consumer.owned):
             self.report(EAGER_MEMBERS_REVOKE_ALL, consumer, "it joins, and keeps", consumer.owned)
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         self.still_assigned[consumer] = self.still_assigned.get(consumer, 0) | partitions
 
+    @listener
     def receive(self, consumer: GroupMember, _number: int, _request: Request, response: Response | None) -> None:
         """Note an assignment. A revocation may have followed from it already."""
         if isinstance(response, SyncGroupResponse | ConsumerGroupHeartbeatResponse) and not response.error:
             self.still_assigned[consumer] = self.still_assigned.get(consumer, 0) & response.assignment
         self.check_revoked(consumer)
 
+    @listener
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         if consumer.settings.protocol is not Protocol.EAGER and not consumer.is_closing:
             self.revoked[consumer] |= partitions
 
+    @listener
     def poll(self, consumer: GroupMember, _records: object) -> None:
         self.check_revoked(consumer)
 

@@ -39,6 +39,7 @@ from logproof.model.client.consumer_protocol_member import ConsumerProtocolMembe
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher
 from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
 from logproof.model.client.metadata import ClientMetadata
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import CLIENT
 from logproof.model.group.assignors.by_sets import all_of, subscribed
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
@@ -98,6 +99,7 @@ class MemberRules(MemberObserver):
         self.granted = 0
         self.is_fenced = True
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(
             "the partitions that it takes without leave", listed(partitions & ~self.granted), []
@@ -105,6 +107,7 @@ class MemberRules(MemberObserver):
         if consumer.settings.protocol is Protocol.EAGER:
             self.last_taken = protocol.UserData(consumer.generation, partitions)
 
+    @listener
     def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         assert isinstance(consumer, ClassicMember | ConsumerProtocolMember)
         if consumer.settings.protocol is not Protocol.EAGER and not consumer.is_closing:
@@ -114,6 +117,7 @@ class MemberRules(MemberObserver):
         if not self.is_revocation_overdue():
             self.check_committed(consumer, partitions)
 
+    @listener
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         MEMBERS_COMMIT_WHAT_THEY_PROCESS.require(
             self.is_fenced or consumer.is_closing, f"it drops {listed(partitions)} without a commit"

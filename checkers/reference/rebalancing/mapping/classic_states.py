@@ -17,6 +17,7 @@ from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.reference.rebalancing.mapping.group_states import GroupStates, Part
 from logproof.model.client.classic_member import ClassicMember, MemberState
 from logproof.model.client.group_member import GroupMember
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.generations import Generations, Member, MemberRequests, State
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.protocol import NO_MEMBER, Error, JoinGroupResponse, RequestId
@@ -133,16 +134,19 @@ class ClassicGroupStates(GroupStates):
             if request_id is not None and member in waiting
         ]
 
+    @listener
     def handle_join(self, group: Generations, member: int) -> None:
         """A member waits for the next generation."""
         parts = *self.group_parts(group), (self.responses[member], -RESPONSE_COLUMNS)
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
+    @listener
     def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
         """A member was sent the current generation again."""
         parts = self.response_parts([(member, join_request)], state.JOINED, group)
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
+    @listener
     def replace_member(self, group: Generations, old: int, new: int, join_request: RequestId | None) -> None:
         """A static member has another member id."""
         responses = self.response_parts([(new, join_request)], state.JOINED, group)
@@ -166,6 +170,7 @@ class ClassicGroupStates(GroupStates):
             if consumer.client in fenced_clients
         )
 
+    @listener
     def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """The next generation has begun."""
         responses = self.response_parts(requests, state.JOINED, group)
@@ -173,6 +178,7 @@ class ClassicGroupStates(GroupStates):
         leader = NONE if group.leader is None else group.leader
         self.coordinate("coordinator_complete_join", (leader,), *self.group_parts(group), *logged, *responses)
 
+    @listener
     def assign_partitions(self, group: Generations) -> None:
         """Translate the assignment in the leader's SyncGroup into one `leader_assign` for each partition.
 
@@ -201,20 +207,24 @@ class ClassicGroupStates(GroupStates):
                 parts.append((self.assignments + owner, 1, assigned[owner]))
             self.coordinate("leader_assign", (partition, owner), *parts)
 
+    @listener
     def handle_sync(self, group: Generations, member: int, requests: MemberRequests) -> None:
         """A member has asked for its assignment."""
         responses = self.response_parts(requests, state.ASSIGNED, group)
         logged = [self.log_part(group)] if member == group.leader and group.is_written else []
         self.coordinate("coordinator_handle_sync", (member,), self.head_part(group), *logged, *responses)
 
+    @listener
     def expel(self, group: Generations, member: int) -> None:
         """A member is gone."""
         self.coordinate("coordinator_expel", (member,), *self.group_parts(group))
 
+    @listener
     def fail_over(self, group: Generations) -> None:
         """A new coordinator has read the log."""
         self.coordinate("coordinator_fail_over", (), *self.group_parts(group))
 
+    @listener
     def accept_commit(self, request_id: RequestId) -> None:
         """A commit is written."""
         if request := self.commits.pop(request_id, None):
@@ -252,6 +262,7 @@ class ClassicGroupStates(GroupStates):
         member = id_of(consumer)
         self.consume(action, (member,), self.consumer_part(consumer), (self.responses[member], -RESPONSE_COLUMNS))
 
+    @listener
     def join(self, consumer: GroupMember) -> None:
         """A consumer begins to join."""
         if consumer.member_id == NO_MEMBER and consumer.instance is not None:
@@ -262,19 +273,23 @@ class ClassicGroupStates(GroupStates):
             )
         self.write_consumer("consumer_join", consumer)
 
+    @listener
     def take_generation(self, consumer: GroupMember) -> None:
         """A consumer is in a new generation."""
         self.write_consumer("consumer_handle_join_response", consumer)
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has its assignment."""
         self.member_ids[consumer.client] = id_of(consumer)
         self.write_consumer("consumer_handle_sync_response", consumer)
 
+    @listener
     def lose_membership(self, consumer: GroupMember) -> None:
         """A consumer has heard that it is not in the current generation."""
         self.write_consumer("consumer_lose_membership", consumer)
 
+    @listener
     def leave(self, consumer: GroupMember) -> None:
         """A consumer has left, or has died."""
         member = id_of(consumer)

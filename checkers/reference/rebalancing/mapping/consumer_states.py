@@ -14,6 +14,7 @@ from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.reference.rebalancing.mapping.group_states import GroupStates, Part
 from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH, ConsumerGroup
 from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.coordinator.records import Kind
@@ -130,11 +131,13 @@ class ConsumerGroupStates(GroupStates):
             instance_id_of(member.instance),
         )
 
+    @listener
     def add_member(self, group: ConsumerGroup, member: int) -> None:
         """A member has joined."""
         self.joining.discard(member)
         self.coordinate("coordinator_add_member", (member,), self.group_part(group), self.member_part(group, member))
 
+    @listener
     def assign(self, group: ConsumerGroup) -> None:
         """The assignor has chosen a member for each partition, one after the other.
 
@@ -168,27 +171,32 @@ class ConsumerGroupStates(GroupStates):
                 parts = (self.target + partition, 1, member), (self.unassigned, 1, unassigned)
                 self.coordinate("coordinator_assign", (partition, member), *parts)
 
+    @listener
     def fence(self, group: ConsumerGroup, member: int) -> None:
         """A member has left, or was expelled."""
         parts = self.group_part(group), self.member_part(group, member)
         self.coordinate("coordinator_fence", (member,), *parts)
 
+    @listener
     def release_member(self, group: ConsumerGroup, member: int) -> None:
         """A static member has left for a while."""
         parts = self.group_part(group), self.member_part(group, member)
         self.coordinate("coordinator_release_member", (member,), *parts)
 
+    @listener
     def return_member(self, group: ConsumerGroup, old: int, new: int) -> None:
         """A static member is back under another member id."""
         parts = self.group_part(group), self.member_part(group, old), self.member_part(group, new)
         self.coordinate("coordinator_replace_member", (new, old), *parts)
 
+    @listener
     def load_group(self, group: ConsumerGroup) -> None:
         """A new coordinator has read the log."""
         no_members = self.members[0], self.members[0] - self.consumers[0]
         members = (self.member_part(group, member) for member in group.members)
         self.coordinate("coordinator_fail_over", (), self.group_part(group), no_members, *members)
 
+    @listener
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A heartbeat was accepted, or refused."""
         recipient = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
@@ -203,12 +211,14 @@ class ConsumerGroupStates(GroupStates):
         else:
             self.coordinate("coordinator_handle_heartbeat", (member,), *parts)
 
+    @listener
     def accept_commit(self, request_id: RequestId) -> None:
         """A commit is written."""
         if request := self.commits.pop(request_id, None):
             for partition, _, _ in request.offsets:
                 self.coordinate("coordinator_accept_commit", (request.member_id, request.generation, partition))
 
+    @listener
     def refuse_commit(self, request_id: RequestId, error: Error) -> None:
         """A commit is refused. The spec has no instance ids in commits, so it checks only the refusal of an epoch."""
         request = self.commits.pop(request_id, None)
@@ -234,6 +244,7 @@ class ConsumerGroupStates(GroupStates):
             instance_id_of(consumer.instance),
         )
 
+    @listener
     def start(self, consumer: GroupMember) -> None:
         self.consume(
             "consumer_start", (consumer.member_id, instance_id_of(consumer.instance)), self.consumer_part(consumer)
@@ -243,15 +254,18 @@ class ConsumerGroupStates(GroupStates):
         """Write down a step that changes a consumer."""
         self.consume(action, (consumer.member_id,), self.consumer_part(consumer), *parts)
 
+    @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer owns what it was assigned."""
         self.member_ids[consumer.client] = consumer.member_id
         self.consume("consumer_take", (consumer.member_id, partitions), self.consumer_part(consumer))
 
+    @listener
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has given up partitions."""
         self.write_consumer("consumer_revoke", consumer)
 
+    @listener
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A consumer has sent a heartbeat."""
         super().send(consumer, number, request)
@@ -267,6 +281,7 @@ class ConsumerGroupStates(GroupStates):
             )
             self.consume("consumer_send_heartbeat", (member,), *parts)
 
+    @listener
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """A consumer has heard of its epoch and its partitions. The response to its leaving must change nothing."""
         if isinstance(response, ConsumerGroupHeartbeatResponse) and response.error not in OTHER_COORDINATOR:
@@ -278,6 +293,7 @@ class ConsumerGroupStates(GroupStates):
                 "consumer_handle_response", consumer, (self.responses[consumer.member_id], -RESPONSE_COLUMNS)
             )
 
+    @listener
     def leave(self, consumer: GroupMember) -> None:
         """A consumer has left, or has died."""
         member = consumer.member_id

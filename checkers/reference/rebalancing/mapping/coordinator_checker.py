@@ -18,6 +18,7 @@ from logproof.checkers.oracle.single_step import Refused, TooLarge
 from logproof.checkers.reference.rebalancing.mapping import classic_step, consumer_step
 from logproof.checkers.reference.rebalancing.mapping.consumer_states import ACCEPT_HEARTBEAT, RESPONSES, move_of
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Generations, MemberRequests
 from logproof.model.group.partitions import set_of
@@ -105,6 +106,7 @@ class CoordinatorChecker(GroupObserver):
             return not classic_step.is_same_for_spec(reported, group, may_rebalance=is_leave)
         return reported != group
 
+    @listener
     def undo(self) -> None:
         """The coordinator has rolled the group back, so the last snapshot is outdated."""
         self._last = None
@@ -134,6 +136,7 @@ class CoordinatorChecker(GroupObserver):
             else:
                 self._check(step.action, classic_step.check_steps, before, (step,), after)
 
+    @listener
     def accept_commit(self, request_id: RequestId) -> None:
         """Anybody may commit for a group without members, if no generation is named."""
         request = self._request
@@ -154,18 +157,22 @@ class CoordinatorChecker(GroupObserver):
         assert isinstance(request, ConsumerGroupHeartbeatRequest)
         return consumer_step.ConsumerStep(action, members, request.instance_id, request.member_epoch, request.owned)
 
+    @listener
     def add_member(self, group: ConsumerGroup, member: int) -> None:
         """A member has joined."""
         self._step(group, self._heartbeat("coordinator_add_member", member))
 
+    @listener
     def assign(self, group: ConsumerGroup) -> None:
         """The assignor has run."""
         self._step(group, consumer_step.ConsumerStep(consumer_step.ASSIGN))
 
+    @listener
     def fence(self, group: ConsumerGroup, member: int) -> None:
         """A member is gone."""
         self._step(group, consumer_step.ConsumerStep("coordinator_fence", (member,)))
 
+    @listener
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A heartbeat got a response. The refusal of a changed instance id is not checked, as the spec has none.
 
@@ -185,11 +192,13 @@ class CoordinatorChecker(GroupObserver):
         if not (error and changes_instance):
             self._step(group, step)
 
+    @listener
     def release_member(self, group: ConsumerGroup, member: int) -> None:
         """A static member has left for a while. It may say so again."""
         if self._last != (group, snapshot_of(group)):
             self._step(group, consumer_step.ConsumerStep("coordinator_release_member", (member,)))
 
+    @listener
     def return_member(self, group: ConsumerGroup, old: int, new: int) -> None:
         """A static member is back."""
         self._step(group, self._heartbeat("coordinator_replace_member", new, old))
@@ -205,20 +214,24 @@ class CoordinatorChecker(GroupObserver):
             action, members, responded_to, request.instance_id, claims=claims, has_unknown_id=self._has_unknown_id
         )
 
+    @listener
     def handle_join(self, group: Generations, member: int) -> None:
         """A member waits for the next generation."""
         self._step(group, self._join(group, "coordinator_handle_join", member, has_response=False))
 
+    @listener
     def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
         """A member was sent the current generation again."""
         self._step(group, self._join(group, "coordinator_handle_join", member, has_response=True))
 
+    @listener
     def replace_member(self, group: Generations, old: int, new: int, join_request: RequestId | None) -> None:
         """A static member has another member id."""
         assert isinstance(self._request, JoinGroupRequest)
         step = self._join(group, "coordinator_replace_member", new, old, has_response=join_request is not None)
         self._step(group, step._replace(changes_protocol=self._request.changes_protocol))
 
+    @listener
     def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """The next generation has begun."""
         self._step(
@@ -228,6 +241,7 @@ class CoordinatorChecker(GroupObserver):
             ),
         )
 
+    @listener
     def handle_sync(self, group: Generations, member: int, requests: MemberRequests) -> None:
         """A member has asked for its assignment."""
         request = self._request
@@ -236,6 +250,7 @@ class CoordinatorChecker(GroupObserver):
         given = tuple((request.assignments or {}).items())
         self._step(group, step._replace(generation=request.generation, assignments=given))
 
+    @listener
     def expel(self, group: Generations, member: int) -> None:
         """A member is gone."""
         self._step(group, classic_step.ClassicStep("coordinator_expel", (member,)))

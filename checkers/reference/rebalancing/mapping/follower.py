@@ -28,6 +28,7 @@ from logproof.model.client.applications import Consumer
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.deployment import Deployment
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.settings import Protocol, Settings
@@ -151,25 +152,30 @@ class GroupFollower(GroupObserver):
         if next_id >= MEMBERS or is_instance_too_large or is_too_long:
             self.end_journal("a group has had more members or generations than a journal can")
 
+    @listener
     def start(self, consumer: GroupMember) -> None:
         """A consumer has another member id."""
         self.check_capacity(consumer)
 
+    @listener
     def join(self, consumer: GroupMember) -> None:
         """A consumer may be about to use another member id."""
         self.check_capacity(consumer)
 
+    @listener
     def remove_group(self) -> None:
         """The generations or epochs of the group start over. If the journal has ended before, that skips no check."""
         if excuses(GROUP_STAYS, is_broken=self.journal.narrowing is None):
             self.end_journal("a group was removed")
             self.journal.is_excused = True
 
+    @listener
     def send_outside_commit(self, _client: int, _number: int, request: OffsetCommitRequest) -> None:
         """The members of the spec commit only what they own."""
         if request.member_id != NO_MEMBER:
             self.end_journal("a member has committed a partition that it does not own")
 
+    @listener
     def request_in_vain(self, request: Request) -> None:
         """End the journal at a request that its sender has given up, except at a harmless classic heartbeat."""
         if not isinstance(request, HeartbeatRequest):

@@ -14,6 +14,7 @@ from logproof.checkers.oracle.oracle import Oracle
 from logproof.checkers.oracle.spec_checker import Journal
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.protocol import OffsetCommitRequest, Request, RequestId
 
@@ -89,6 +90,7 @@ class GroupStates(GroupObserver, Journal):
         else:
             self.consume(action, arguments)
 
+    @listener
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """Note a commit that names a generation or a member epoch."""
         if type(request) is OffsetCommitRequest and request.generation >= 0:
@@ -96,6 +98,7 @@ class GroupStates(GroupObserver, Journal):
 
     # -- the log
 
+    @listener
     def append(self, epoch: int, end_offset: int) -> None:
         """Let the steps of the coordinator wait until they are committed."""
         if epoch >= self.epoch:
@@ -103,10 +106,12 @@ class GroupStates(GroupObserver, Journal):
             self.write_decided()
         self.new_steps.clear()
 
+    @listener
     def undo(self) -> None:
         """Forget the last steps of the coordinator."""
         self.new_steps.clear()
 
+    @listener
     def commit(self, leader_epoch: int, end_offset: int) -> None:
         """Another batch is committed."""
         self.epochs[end_offset] = leader_epoch

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from logproof.checkers.reference.rebalancing.mapping.group_states import GroupStates
 from logproof.model.cluster.observer import GroupObserver
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Group
@@ -61,6 +62,7 @@ class Sessions(GroupObserver):
             timeout_ms, _ = member.timeouts_ms or group.settings.timeouts_ms
             self.sessions[request.member_id] = Session(group, len(self.journal.events), timeout_ms)
 
+    @listener
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A member that has to give up partitions has another deadline, too."""
         if error:
@@ -70,26 +72,32 @@ class Sessions(GroupObserver):
         else:
             self.sessions[member] = Session(group, len(self.journal.events), group.settings.session_timeout_ms)
 
+    @listener
     def handle_join(self, _group: Generations, member: int) -> None:
         """It may have another timeout from now on."""
         self.sessions.pop(member, None)
 
+    @listener
     def respond_to_join(self, group: Generations, member: int, _join_request: RequestId) -> None:
         self.handle_join(group, member)
 
+    @listener
     def complete_join(self, _group: Generations, requests: MemberRequests) -> None:
         """Those that have joined must ask for their assignments in time."""
         for member, _ in requests:
             self.sessions.pop(member, None)
 
+    @listener
     def undo(self) -> None:
         """The group is what it was at some time before."""
         self.sessions.clear()
 
+    @listener
     def fence(self, group: Group | Generations, member: int) -> None:
         session = self.sessions.pop(member, None)
         if session is None or session.group is not group or self.elapsed_ms(session.event) >= session.timeout_ms:
             self.journal.coordinate("session_end", (member,))
 
+    @listener
     def expel(self, group: Generations, member: int) -> None:
         self.fence(group, member)

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.oracle.spec_checker import Journal
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import NEVER
 from logproof.model.protocol import Error, ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupStateResponse
 from logproof.model.share.coordinator import Snapshot
@@ -131,17 +132,20 @@ class ShareStates(ShareObserver, Journal):
             arguments = stored.leader_epoch, stored.start_offset, self.removed_before
             self.add((self.oracle.numbers["coordinator_commit"], *arguments, NO_WRITES))
 
+    @listener
     def begin(self, broker: int, share: SharePartition) -> None:
         """A leader starts over with an empty state of the group."""
         view = self.view(broker)
         self.shares[broker] = share
         self.write("leader_begin", broker, view.leader_epoch, view.readable_end)
 
+    @listener
     def learn(self, broker: int, _share: SharePartition, response: ShareGroupStateResponse) -> None:
         """An error must change nothing. If it does, the next step shows."""
         if not response.error:
             self.write("leader_learn", broker, self.versions.get((response.start_offset, response.acknowledged), NONE))
 
+    @listener
     def acquire(
         self, broker: int, share: SharePartition, request: ShareFetchRequest, offsets: Sequence[int], now: int
     ) -> None:
@@ -159,6 +163,7 @@ class ShareStates(ShareObserver, Journal):
         arguments = epoch, request.member_id, limit, count, log_start, end, time, expiry
         self.write("leader_acquire", broker, *arguments)
 
+    @listener
     def hold(self, broker: int, _share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
         """With the acknowledgement, a leader tells its coordinator what retention has removed."""
         self.removed_before = max(self.removed_before, self.view(broker).log_start_offset)
@@ -166,6 +171,7 @@ class ShareStates(ShareObserver, Journal):
         self.name_offsets(request.released, spec.RELEASED)
         self.write("leader_hold", broker, request.member_id, bool(error))
 
+    @listener
     def confirm(self, broker: int, share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
         """A leader that has begun again holds none of the records, so the spec lets it confirm none."""
         if share is self.shares[broker] or not error:

@@ -29,6 +29,7 @@ from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.messages import FetchRequest
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
+from logproof.model.declarations.hooks import listener
 from logproof.model.log.records.encoded_batch import EncodedBatch
 
 
@@ -49,12 +50,14 @@ class Replicas(Check):
         if not partition.is_deleted:
             self.check_members(partition)
 
+    @listener
     def hear_broker(self, _controller: int, _epoch: int, broker: int | None, _now: int) -> None:
         if broker is None:  # the controller checks the sessions
             for number in self.run.cluster.metadata.partitions:
                 self.check_all(self.run.cluster.partitions[number])
                 self.check_fencing(self.run.cluster.partitions[number])
 
+    @listener
     def count_fetch(self, leader: Replica, request: FetchRequest, _now: int) -> None:
         """The leader has asked for no further truncation. The last batch tells whether the logs agree up to there."""
         self.check_high_watermark(leader)
@@ -83,6 +86,7 @@ class Replicas(Check):
                 f"its high watermark has gone back from {earlier} to {leader.high_watermark}",
             )
 
+    @listener
     def elect_uncleanly(self, partition: Partition) -> None:
         """Only this election may lose records. So a member of the ISR must not lack any for the next, clean one."""
         state = partition.state
@@ -94,6 +98,7 @@ class Replicas(Check):
                     UNCLEAN_LEADERS_HAVE_A_TRUE_ISR, replica, f"it is in the ISR, and lacks offset {exposed - 1}"
                 )
 
+    @listener
     def delete_partition(self, partition: Partition) -> None:
         """No reader can notice a loss after this."""
         self.check_all(partition)

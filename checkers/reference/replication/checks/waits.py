@@ -23,6 +23,7 @@ from logproof.model import protocol
 from logproof.model.cluster import events
 from logproof.model.cluster.messages import FetchRequest, ParkedFetch
 from logproof.model.cluster.replica import Replica
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import NEVER, Event
 from logproof.model.protocol import Error, Request, RequestId, Response
 
@@ -85,6 +86,7 @@ class Waits(Check):
         epoch, fetch = self.fetches.get((leader.partition, follower), (None, None))
         return fetch if epoch == leader.state.leader_epoch else None
 
+    @listener
     def count_fetch(self, leader: Replica, request: FetchRequest, now: int) -> None:
         """A follower is caught up when it has all, and was so at its last fetch if it has all that there was then."""
         last = self.last_fetch(leader, request.follower) or LastFetch()
@@ -97,6 +99,7 @@ class Waits(Check):
         fetch = LastFetch(now, request.offset, end, caught_up_ms)
         self.fetches[leader.partition, request.follower] = leader.state.leader_epoch, fetch
 
+    @listener
     def check_isr(self, leader: Replica, now: int) -> None:
         """A leader asks for one removal at a time. After its clock was set back, it may keep a follower for longer."""
         lag_ms = leader.settings.replica_lag_time_max_ms
@@ -128,12 +131,14 @@ class Waits(Check):
 
     # -- what is held back
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note a request that may wait."""
         gets_no_response = isinstance(request, protocol.ProduceRequest) and request.acks == 0
         if type(request) in MAY_WAIT and not gets_no_response:
             self.calls[broker, request_id] = request, now
 
+    @listener
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
         """A response without news must have waited for its time."""
         request, arrived_ms = self.calls.pop((broker, request_id), (None, 0))
@@ -154,6 +159,7 @@ class Waits(Check):
             problem = f"it responds without news after {waited_ms} of {limit_ms} ms"
             self.run.report(REQUESTS_GET_THEIR_TIME.violated(problem, Place(member=f"broker {broker}")))
 
+    @listener
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
         """Look for what waits at the broker, although it is due."""
         del controller, epoch, now

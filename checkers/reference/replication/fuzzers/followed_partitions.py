@@ -21,6 +21,7 @@ from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import Storage
+from logproof.model.declarations.hooks import listener
 from logproof.model.protocol import RequestId, Response
 
 FETCH_SIZES: Final = FETCH_SIZE, 1000
@@ -44,10 +45,12 @@ class FollowedPartitions(Observer):
         for partition in self.cluster.partitions.values():
             self.follow(partition, offset if is_aged else None)
 
+    @listener
     def create_partition(self, partition: Partition) -> None:
         if self.is_running:
             self.follow(partition, offset=None)
 
+    @listener
     def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
         self.on_response(request_id, response)
 

@@ -55,6 +55,7 @@ from logproof.model.cluster.messages import (
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.settings import Settings
+from logproof.model.declarations.hooks import listener
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import Metadata
 from logproof.model.protocol import Error
@@ -213,6 +214,7 @@ class PartitionStates(PartitionObserver, Journal):
 
     # -- the changes; see PartitionObserver
 
+    @listener
     def append(self, leader: int, action: str = "leader_append") -> None:
         mapping = self.mapping
         log = self.replicas[leader].log
@@ -234,9 +236,11 @@ class PartitionStates(PartitionObserver, Journal):
         if number + 2 >= mapping.capacity:
             self.ensure_capacity()
 
+    @listener
     def append_with_acks_1(self, leader: int) -> None:
         self.append(leader, "leader_append_with_acks_1")
 
+    @listener
     def advance_high_watermark(self, leader: int) -> None:
         mapping = self.mapping
         count = bisect_right(mapping.batch_ends[leader], self.replicas[leader].high_watermark)
@@ -253,6 +257,7 @@ class PartitionStates(PartitionObserver, Journal):
         for passed in range(first, count + 1):
             self.add((action, mapping.index[leader], 1, mapping.heads[leader] + HIGH_WATERMARK_AT, 1, passed))
 
+    @listener
     def fetch(self, follower: int) -> None:
         mapping = self.mapping
         request = self.partition.fetches[follower]
@@ -270,6 +275,7 @@ class PartitionStates(PartitionObserver, Journal):
             )
         )
 
+    @listener
     def serve_fetch(self, leader: int, follower: int) -> None:
         response = self.partition.fetches[follower]
         assert isinstance(response, ParkedFetch | AnyFetchResponse)
@@ -287,6 +293,7 @@ class PartitionStates(PartitionObserver, Journal):
             return False
         return response.request.offset == self.replicas[leader].log.end_offset
 
+    @listener
     def complete_parked_fetch(self, leader: int, follower: int) -> None:
         response = self.partition.fetches[follower]
         assert isinstance(response, AnyFetchResponse)
@@ -329,6 +336,7 @@ class PartitionStates(PartitionObserver, Journal):
         step += column + FETCH_COLUMNS, len(entries), *entries
         self.add(step)
 
+    @listener
     def take_response(self, follower: int, response: AnyFetchResponse) -> None:
         mapping = self.mapping
         action = "follower_take_response"
@@ -358,18 +366,22 @@ class PartitionStates(PartitionObserver, Journal):
         offered = self.mapping.fetch_fields[follower][FETCH_END_OFFSET_AT]
         return high_watermark != max(min(offered, log_end), self.mapping.whole[follower].removed_batches)
 
+    @listener
     def remove_records(self, number: int) -> None:
         if not self.stopped:
             for step in removal_steps(self.mapping, number):
                 self.write(step.action, number, step.arguments, *step.parts)
 
+    @listener
     def lose_fetch(self, follower: int) -> None:
         self.write("fetch_is_lost", follower, (), *self.mapping.fetch_parts(follower))
 
+    @listener
     def read_metadata(self, number: int) -> None:
         epoch = self.mapping.partition_epochs[self.replicas[number].state.partition_epoch]
         self.adopt_state("broker_read_metadata", number, (epoch,))
 
+    @listener
     def take_isr_change(self, leader: int) -> None:
         self.adopt_state("leader_take_isr_change", leader, ())
 
@@ -382,9 +394,11 @@ class PartitionStates(PartitionObserver, Journal):
         mapping.high_watermarks[number] = values[HIGH_WATERMARK_AT]
         self.write(action, number, arguments, *parts)
 
+    @listener
     def read_known_metadata(self, leader: int) -> None:
         self.write("leader_read_known_metadata", leader, (), self.mapping.ahead_part(leader))
 
+    @listener
     def shrink_isr(self, leader: int, follower: int) -> None:
         replica = self.replicas[leader]
         leaving = replica.state.isr - (replica.pending or replica.state).isr
@@ -394,11 +408,13 @@ class PartitionStates(PartitionObserver, Journal):
         else:
             self.write("leader_request_any_smaller_isr", leader, (self.mapping.members(leaving),), request_part)
 
+    @listener
     def expand_isr(self, leader: int, follower: int) -> None:
         self.write(
             "leader_request_isr_expand", leader, (self.mapping.index[follower],), self.mapping.request_part(leader)
         )
 
+    @listener
     def alter_partition(self, leader: int) -> None:
         parts = self.mapping.request_part(leader), *self.mapping.controller_parts()
         _request, response = self.partition.requests[leader] or (None, None)
@@ -410,16 +426,20 @@ class PartitionStates(PartitionObserver, Journal):
             action = "controller_shrink_isr_in_new_epoch"
         self.write_decision(action, leader, (), *parts)
 
+    @listener
     def take_refusal(self, leader: int) -> None:
         self.write("leader_give_up_isr_change", leader, (), self.mapping.request_part(leader))
 
+    @listener
     def elect(self, leader: int) -> None:
         self.write("controller_elect_leader", leader, (), *self.mapping.controller_parts())
 
+    @listener
     def elect_uncleanly(self, leader: int) -> None:
         self.has_had_unclean_election = True
         self.write("controller_elect_uncleanly", leader, (), *self.mapping.controller_parts())
 
+    @listener
     def fence(self, number: int, successor: int | None) -> None:
         parts = self.mapping.controller_parts()
         old = self.partition.states[self.written_epoch]
@@ -431,13 +451,16 @@ class PartitionStates(PartitionObserver, Journal):
             arguments = (NONE if successor is None else self.mapping.index[successor],)
             self.write("controller_fence", number, arguments, *parts)
 
+    @listener
     def unfence(self, number: int) -> None:
         self.write("controller_unfence", number, (), *self.mapping.controller_parts())
 
+    @listener
     def request_registration(self, number: int) -> None:
         is_unclean = int(self.partition.registrations[number])
         self.write("broker_request_registration", number, (is_unclean,), self.mapping.registration_part(number))
 
+    @listener
     def restart(self, number: int) -> None:
         if number in self.partition.registrations:
             self.register_and_resume(number)
@@ -445,6 +468,7 @@ class PartitionStates(PartitionObserver, Journal):
             self.write("broker_restart", number, (), *self.mapping.started_parts(number))
         self.remove_records(number)
 
+    @listener
     def restart_uncleanly(self, number: int) -> None:
         if number in self.partition.registrations:
             self.register_and_resume(number)
@@ -465,6 +489,7 @@ class PartitionStates(PartitionObserver, Journal):
         parts = *mapping.started_parts(number), mapping.registration_part(number, state.NOTHING)
         self.write("broker_resume", number, (len(mapping.batch_ends[number]),), *parts)
 
+    @listener
     def add_replica(self, number: int) -> None:
         """The spec goes on with one more replica, which has been unassigned from the start, and has read nothing."""
         mapping = self.mapping
@@ -500,6 +525,7 @@ class PartitionStates(PartitionObserver, Journal):
                 self.journal[values] = [value for _column, _count, *record in records for value in record]
         mapping.metadata_start = 0
 
+    @listener
     def reassign(self) -> None:
         if (arguments := self.note_new_replicas()) is not None:
             self.write_step([self.numbers["controller_reassign"], *arguments], *self.mapping.controller_parts())
@@ -525,10 +551,12 @@ class PartitionStates(PartitionObserver, Journal):
         leader = NONE if new.leader is None else self.mapping.index[new.leader]
         return removed, leader, self.mapping.members(self.mapping.unassigned_at(new.partition_epoch))
 
+    @listener
     def delete_replica(self, number: int) -> None:
         parts = *self.mapping.cut_parts(number), self.mapping.broker_part(number)
         self.write("broker_delete_replica", number, (), *parts)
 
+    @listener
     def readd(self, number: int) -> None:
         self.write("controller_readd_replica", number, (), *self.mapping.started_parts(number))
 

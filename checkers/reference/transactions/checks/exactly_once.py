@@ -28,6 +28,7 @@ from logproof.model.client.processor import Attempt
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.cluster.observer import GroupObserver, TransactionObserver
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.coordinator.log import decode_batch
 from logproof.model.group.coordinator.records import Kind
 from logproof.model.group.partitions import partitions_of
@@ -57,6 +58,7 @@ OF_ALL_INPUTS = OFFSETS_TOPIC, OUTPUT_TOPIC, TRANSACTIONS_TOPIC
 class ProcessorJournals(GroupJournals):
     """Here the processors are the members, and a staged offset is the commit of a member."""
 
+    @listener
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A processor goes back by asking for its offsets again. For the spec, it takes these partitions anew."""
         if isinstance(request, OffsetFetchRequest):
@@ -78,10 +80,12 @@ class ProcessorSteps(TransactionObserver):
         self.last_attempts: dict[tuple[int, int], int] = {}
         """The last attempt of each producer id and epoch."""
 
+    @listener
     def poll(self, member: GroupMember, inputs: list[Records]) -> None:
         self.group.poll(member, inputs)
         self.group.process(member)
 
+    @listener
     def begin(self, member: GroupMember, attempt: Attempt) -> None:
         assert attempt.transaction.offsets is not None
         self.last_attempts[attempt.transaction.producer] = attempt.number
@@ -91,6 +95,7 @@ class ProcessorSteps(TransactionObserver):
             if partition in self.journals
         }
 
+    @listener
     def end(self, attempt: Attempt) -> None:
         outcome = attempt.transaction.outcome
         for partition, commit in self.transactions[attempt.number].items():
@@ -129,12 +134,15 @@ class ExactlyOnceSpecs(Check):
     def begin(self) -> None:
         self.clients.update(processor.number for processor in self.run.deployment.processors)
 
+    @listener
     def observe_group(self, group_id: str) -> GroupObserver:
         return self.group if group_id == self.settings.group_id else GroupObserver()
 
+    @listener
     def observe_transactions(self) -> TransactionObserver:
         return self.steps
 
+    @listener
     def observe_positions(self, client: int) -> PositionObserver:
         first = self.run.system.first_processor
         is_processor = first <= client < first + len(self.run.system.processors)
@@ -161,9 +169,11 @@ class ExactlyOnceSpecs(Check):
 
     # -- what the theorem assumes
 
+    @listener
     def delete_partition(self, partition: Partition) -> None:
         self.lose_records(partition, TOPICS_STAY)
 
+    @listener
     def elect_uncleanly(self, partition: Partition) -> None:
         self.lose_records(partition, CLEAN_ELECTIONS)
 
@@ -174,6 +184,7 @@ class ExactlyOnceSpecs(Check):
 
     # -- requests
 
+    @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         if isinstance(request, ReadRequest) and request_id.client in self.clients:
             note_queries(self.run.cluster.brokers[broker].replicas, request_id.client, request, self.journals)
@@ -187,6 +198,7 @@ class ExactlyOnceSpecs(Check):
 
     # -- the logs
 
+    @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """A producer's next attempt may begin before this batch is committed, and with version 1 has the same epoch."""
         header = batch.header

@@ -16,6 +16,7 @@ from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.transaction_service import TransactionService
+from logproof.model.declarations.hooks import listener
 from logproof.model.group.partitions import partitions_of
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import Request, RequestId, WriteTxnMarkerRequest
@@ -55,6 +56,7 @@ class Markers(Check):
         elif batch.header.is_transactional:
             self.open_transactions.add(key)
 
+    @listener
     def receive_request(self, _broker: int, _request_id: RequestId, _request: Request, _now: int) -> None:
         for broker in self.run.cluster.brokers:
             if broker.transactions is None or broker.has_stopped:

@@ -30,6 +30,7 @@ from logproof.checkers.results.conventions import SLACK, note_convention
 from logproof.checkers.results.time_bounds import GRACE_MS, Timeout
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
+from logproof.model.declarations.hooks import listener
 from logproof.model.events import NEVER
 from logproof.model.group.partitions import partitions_of, set_of
 from logproof.model.log.records.batch import Batch, encode
@@ -62,6 +63,7 @@ class Decisions(TransactionCoordinatorObserver):
     def __init__(self) -> None:
         self.changes: list[Change] = []
 
+    @listener
     def decide(self, change: Change) -> None:
         self.changes.append(change)
 

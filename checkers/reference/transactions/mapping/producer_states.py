@@ -11,6 +11,7 @@ from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.oracle.spec_checker import Journal
 from logproof.model.client.producer import Producer, ProducerObserver
 from logproof.model.client.producer_batch import ProducerBatch, SendOutcome
+from logproof.model.declarations.hooks import listener
 from logproof.model.protocol import Error
 from logproof.specs.language import NONE
 from logproof.specs.transactions import producer as spec
@@ -92,10 +93,12 @@ class ProducerStates(ProducerObserver, Journal):
         index = in_flight.index(batch) if batch in in_flight else spec.IN_FLIGHT - 1
         self.write(action, (self.numbers[batch.partition], index, *arguments), (batch.partition,))
 
+    @listener
     def reopen(self, producer: Producer) -> None:
         """Another producer takes the place."""
         self.write("reopen", (), (), *self.follow(producer))
 
+    @listener
     def take_epoch(self, producer: Producer) -> None:
         """A transactional producer has another sender of records."""
         given = producer.producer_id, producer.epoch
@@ -110,6 +113,7 @@ class ProducerStates(ProducerObserver, Journal):
         self.in_flight.clear()
         return [[column, len(UNUSED_PARTITION), *UNUSED_PARTITION] for column in used]
 
+    @listener
     def send(self, batch: ProducerBatch) -> None:
         """A batch is sent, for the first time or again."""
         is_first = batch.partition not in self.numbers
@@ -125,14 +129,17 @@ class ProducerStates(ProducerObserver, Journal):
             self.stopped = "a producer writes to more partitions than its spec"
             self.producer.observer = ProducerObserver()
 
+    @listener
     def acknowledge(self, batch: ProducerBatch) -> None:
         """A batch is written."""
         self.write_batch("acknowledge", batch)
 
+    @listener
     def retry(self, batch: ProducerBatch, error: Error) -> None:
         """A batch waits to be sent again."""
         self.write_batch("retry", batch, ERRORS.get(error, spec.UNCLEAR))
 
+    @listener
     def give_up(self, batch: ProducerBatch, error: Error) -> None:
         """A batch has ended without success."""
         if batch in self.in_flight[batch.partition]:
@@ -140,6 +147,7 @@ class ProducerStates(ProducerObserver, Journal):
             has_failed = deliveries[-1].outcome is SendOutcome.FAILED if deliveries else not batch.is_doubtful
             self.write_batch("give_up", batch, ERRORS.get(error, spec.UNCLEAR), has_failed)
 
+    @listener
     def resolve(self) -> None:
         """The producer has dealt with its gaps."""
         self.write("resolve", (), self.numbers)

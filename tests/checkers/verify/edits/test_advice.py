@@ -2,16 +2,20 @@
 
 import json
 import subprocess
+from dataclasses import replace
+from functools import partial
 
 import pytest
 
 from logproof.checkers.host.cache_key.source_tree import Copy, paths_by_name
+from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.verify import fuzzing
 from logproof.checkers.verify.edits.advice import Advice, Adviser, Budget, Note
 from logproof.checkers.verify.edits.edit import Edit
 from logproof.checkers.verify.edits.old_code import old_code_violates
 from logproof.checkers.verify.edits.probes import probes_of
-from logproof.checkers.verify.edits.runs import Task, run_in_new_process
+from logproof.checkers.verify.edits.runs import Failure, Task, run_in_new_process
 from logproof.checkers.verify.results import git_revisions, model_changes
 from logproof.cli import verify
 from logproof.cli.main import main
@@ -71,7 +75,9 @@ def test_advice_says_when_its_time_is_up():
     assert "--max-seconds" in found.notes[0].message
 
 
-def test_verify_shows_the_advice_on_the_edit_since_a_revision_and_keeps_its_exit_code(monkeypatch, tmp_path, capsys):
+def test_verify_shows_the_advice_on_the_edit_since_a_revision_and_a_failing_run_is_no_pass(
+    monkeypatch, tmp_path, capsys
+):
     calls = []
 
     def advise(adviser, *_):
@@ -85,16 +91,32 @@ def test_verify_shows_the_advice_on_the_edit_since_a_revision_and_keeps_its_exit
     monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
     command = ["verify", "PART-2", "--quick", "--jobs", "1", "--since"]
 
-    assert main([*command, "main", "--format", "github"]) == 0
+    assert main([*command, "main", "--format", "github"]) == 2
     lines = capsys.readouterr().out.splitlines()
     assert f"  {FILE}:50: fails: 100% wrong" in lines
     assert lines[-1] == f"::warning file={FILE},line=50,title=fails::100%25 wrong"
-    assert main([*command, "main", "--json"]) == 0
+    assert main([*command, "main", "--json"]) == 2
     assert json.loads(capsys.readouterr().out)["advice"][0]["line"] == 50
     assert main([*command, "HEAD"]) == 0
     assert "Advice" not in capsys.readouterr().out
     assert len(calls) == 1  # the second run has taken the kept advice, and the third has no edit
     assert len(calls[0]) == 1
+
+
+@pytest.mark.parametrize(("kind", "bug", "code"), [("untested", None, 0), ("fails", None, 2), ("fails", "control", 1)])
+def test_a_seed_that_fails_in_the_advice_becomes_a_check(monkeypatch, tmp_path, kind, bug, code):
+    failure = Failure("client-metadata", 0, "violates a rule") if kind == "fails" else None
+    advice = Advice([Note(kind, FILE, 50, "a note")], is_complete=True, failure=failure)
+    monkeypatch.setattr(verify, "results_folder", lambda: tmp_path)
+    monkeypatch.setattr(verify, "find_advice", lambda *_: advice)
+    if bug:
+        fuzzer = FUZZERS["client-metadata"]
+        check = fuzzing.check_of_seeds(fuzzer.name, range(20))
+        check = replace(check, run=partial(fuzzing.fuzz, fuzzer.name, range(20), fuzzer.control))
+        monkeypatch.setattr(fuzzing, "check_of_seeds", lambda *_: check)
+        monkeypatch.setattr(verify, "with_stories", lambda results, *_: results)
+        monkeypatch.setattr(verify, "checks_for", lambda _: ([], []))
+    assert main(["verify", "PART-2", "--quick", "--jobs", "1"]) == code
 
 
 def test_the_model_of_a_revision_comes_from_git(monkeypatch, tmp_path):
