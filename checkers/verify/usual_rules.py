@@ -76,7 +76,9 @@ def find_missed(outcomes: Iterable[tuple[str, CheckOutcome]]) -> Iterator[Missed
             examined[fuzzer] |= rules_in(outcome.examined)
     chances = defaultdict[str, dict[str, float]](dict)
     for fuzzer, sample in read_samples().items():
-        for rule in sample.rules.keys() - examined[fuzzer] if runs[fuzzer] else ():
+        if not runs[fuzzer]:
+            continue
+        for rule in sample.rules.keys() - examined[fuzzer]:
             chances[rule][fuzzer] = sample.chance_without(rule, runs[fuzzer])
     for rule, by_fuzzer in sorted(chances.items()):
         is_examined_elsewhere = any(rule in rules for rules in examined.values())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from types import FunctionType
 from typing import Any, TypeVar
 
 Method = TypeVar("Method", bound=Callable[..., Any])
@@ -25,12 +26,16 @@ class Hooks:
         super().__init_subclass__()
         observers = [base for base in cls.__mro__[1:] if issubclass(base, Hooks) and is_in_the_model(base)]
         for name, method in vars(cls).items():
-            if getattr(method, "is_listener", False) and not any(hasattr(observer, name) for observer in observers):
+            if is_listener(method) and not any(name in vars(observer) for observer in observers):
                 place = f"{method.__code__.co_filename}, line {method.__code__.co_firstlineno + 1}"
                 raise MissingHook(
                     f"{cls.__name__}.{name} listens to a hook that {observers[0].__name__} does not have, "
                     f"so it would never be called; give it the hook's name ({place})"
                 )
+
+
+def is_listener(member: object) -> bool:
+    return isinstance(member, FunctionType) and "is_listener" in vars(member)
 
 
 def is_in_the_model(observer: type) -> bool:

@@ -98,7 +98,7 @@ def test_the_debugger_stops_in_the_model_at_the_last_event(bug, stop):
 
 @pytest.mark.parametrize(("wanted", "verdict"), [("logs_match", "violated"), ("sessions_last", "unknown")])
 def test_a_run_can_go_on_to_one_property_and_then_never_holds_beside_other_violations(wanted, verdict):
-    options = "--bug", "divergence_never_checked", "--property", wanted, "--max-shrink-events", "0"
+    options = "--bug", "divergence_never_checked", "--property", wanted, "--seed", "2", "--max-shrink-events", "0"
     assert logproof_json("simulate", "cluster", *options)[1]["verdict"] == verdict
 
 

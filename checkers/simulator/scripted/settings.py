@@ -192,7 +192,7 @@ def changed(settings: Any, part: str, changes: Mapping[str, Mapping[str, Any]], 
 
 def keep_order(order: Order, values: dict[str, Any], given: Mapping[str, object]) -> None:
     """Kafka's heartbeat of 5 s does not fit into the short session of `cluster_with`, so that session becomes 45 s."""
-    shorter, longer, ratio = order.shorter, order.longer, order.ratio
+    _, shorter, longer, ratio, _ = order
     if values[shorter] is None or values[shorter] < values[longer]:
         return
     if longer not in given:

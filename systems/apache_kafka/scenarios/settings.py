@@ -43,8 +43,6 @@ CLIENT_ASSIGNORS: Final = {
 TIMES_OF_CLIENTS: Final = "request_timeout_ms", "retry_backoff_ms", "metadata_max_age_ms"
 TOPIC_CONFIGS: Final = "max.message.bytes", "message.timestamp.type"
 """The reference and the judge know nothing of any other entry of `Topic.configs`."""
-AS_IN_KAFKA: Final = "takes_isr_from_response", "restarts_before_fencing", "disk"
-"""These make the reference more like Kafka."""
 ASSIGNS_AT_ONCE: Final[Properties] = {
     "group.consumer.assignment.interval.ms": 0,
     "group.consumer.assignor.offload.enable": "false",
@@ -87,7 +85,7 @@ def require_usual(settings: Any, usual: Any, translated: Collection[str]) -> Non
 def of_servers(cluster: ClusterSettings, *, assigns_at_once: bool = True) -> Properties:
     names = "replica_lag_time_max_ms", "replica_fetch_backoff_ms", "replica_fetch_wait_max_ms"
     sessions = "broker_heartbeat_interval_ms", "broker_session_timeout_ms"
-    others = "brokers", "topics", "groups", "offsets_topic", "quorum", "log_cleanup_interval_ms", *AS_IN_KAFKA
+    others = "brokers", "topics", "groups", "offsets_topic", "quorum", "log_cleanup_interval_ms", "disk"
     require_usual(cluster, USUAL.cluster, (*names, *sessions, *others, "transactions"))
     cleanup = "log.cleaner.backoff.ms", "log.retention.check.interval.ms", "log.initial.task.delay.ms"
     patient = "replica.socket.timeout.ms", "initial.broker.registration.timeout.ms"

@@ -11,7 +11,7 @@ from logproof.checkers.verify.check import CheckOutcome, Examination
 from logproof.checkers.verify.fuzzing import check_of_seeds
 from logproof.checkers.verify.usual_rules import Sample, find_missed
 from logproof.cli import verify
-from logproof.model.declarations.hooks import Hooks, MissingHook, is_in_the_model, listener
+from logproof.model.declarations.hooks import Hooks, MissingHook, is_in_the_model, is_listener, listener
 from tests.command_line import logproof
 from tests.tree import ROOT, files_of_the_tree
 
@@ -95,7 +95,7 @@ def test_each_method_that_overrides_a_hook_is_marked_as_a_listener():
         f"{kind.__qualname__}.{name}"
         for kind in listeners
         for name, method in vars(kind).items()
-        if not name.startswith("_") and not getattr(method, "is_listener", False)
+        if not name.startswith("_") and not is_listener(method)
         if any(callable(vars(base).get(name)) for base in kind.__mro__ if is_in_the_model(base))
     ]
     assert len(listeners) > 50

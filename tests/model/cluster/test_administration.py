@@ -131,9 +131,11 @@ def test_a_retry_is_recognised_after_its_batch_is_deleted_and_its_leader_has_cra
     brokers = cluster_of(Topic(replication_factor=1, replicas=(0,)), disk)
     assert brokers.produce(producer=Producer(7, 0, 0)).base_offset == 4
     brokers.send_request(deletion(LATEST))
-    for event in (events.Fence(0), events.Restart(0, 0), events.ElectUncleanly(0, 0)):
+    epoch = brokers.cluster.brokers[0].epoch
+    for event in (events.Restart(0, 0), events.ElectUncleanly(0, 0)):
         brokers.scheduler.perform(event)
-        brokers.wait(100)
+        brokers.wait(500)
+    assert brokers.cluster.brokers[0].epoch > epoch
     assert brokers.produce(producer=Producer(7, 0, 0)).base_offset == 4
 
 

@@ -14,8 +14,8 @@ from tests.command_line import logproof, logproof_json
 FEW = "--operations", 300, "--set", "pause_milliseconds_max=400"
 
 STORY_OF_ACKS_1 = """\
-as expected: 1,217 of 3,716 acknowledged messages are gone, and 55 more were never polled
-  1,217 of t-0: acknowledged during the fault from 11.8 s to 23.8 s (cut broker 1, the leader, off from the other
+as expected: 1,236 of 3,735 acknowledged messages are gone, and 36 more were never polled
+  1,236 of t-0: acknowledged during the fault from 11.8 s to 23.8 s (cut broker 1, the leader, off from the other
     brokers)
 
 What became of one of them:
@@ -23,8 +23,8 @@ What became of one of them:
   11.8 s  process 2 gets an ack for message 1227: offset 1227 of t-0
   23.8 s  the fault has ended
   24.1 s  process 0 gets an ack for message 2499 at the same offset
-  24.1 s  process 3 polls offset 1227 of t-0, and finds 2499
-  37.2 s  the history ends, and nobody has ever polled 1227
+  24.2 s  process 3 polls offset 1227 of t-0, and finds 2499
+  36.8 s  the history ends, and nobody has ever polled 1227
 """
 
 

@@ -75,6 +75,8 @@ def settings_of(bounds: Mapping[str, int], switches: Switches) -> System:
         # With any number, even 0, a leader parks a fetch for which it has no records. With None, it responds at once.
         replica_fetch_wait_max_ms=0 if bounds["parked_fetches"] else None,
         one_step_per_event=True,
+        takes_isr_from_response=False,
+        restarts_before_fencing=False,
     )
     return System(cluster)
 

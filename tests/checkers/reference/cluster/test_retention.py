@@ -58,7 +58,7 @@ def test_an_empty_log_goes_on_after_an_unclean_election():
         (
             CLAMPED,
             "min(response.high_watermark, log.end_offset)",
-            9,
+            2,
             "follower_append_with_other_high_watermark",
             "REP-2",
         ),
