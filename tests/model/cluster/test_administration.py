@@ -132,9 +132,9 @@ def test_a_retry_is_recognised_after_its_batch_is_deleted_and_its_leader_has_cra
     assert brokers.produce(producer=Producer(7, 0, 0)).base_offset == 4
     brokers.send_request(deletion(LATEST))
     epoch = brokers.cluster.brokers[0].epoch
-    for event in (events.Restart(0, 0), events.ElectUncleanly(0, 0)):
-        brokers.scheduler.perform(event)
-        brokers.wait(500)
+    for event in (events.Restart(0, 0), events.Fence(0), events.ElectUncleanly(0, 0)):
+        assert brokers.scheduler.perform(event)
+        brokers.wait(100)
     assert brokers.cluster.brokers[0].epoch > epoch
     assert brokers.produce(producer=Producer(7, 0, 0)).base_offset == 4
 
