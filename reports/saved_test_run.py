@@ -6,6 +6,7 @@ from pathlib import Path
 from shlex import quote
 
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import PAGE, SAVED, check_output
 from logproof.checkers.simulator.saved.scripted_run import save_scripted_run
 from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
@@ -29,6 +30,8 @@ def save_run(cluster: ScriptedCluster | RealCluster, path: str | Path) -> Path:
     file = stem.with_name(f"{stem.name}.json")
     page = stem.with_name(f"{stem.name}.html")
     stem.parent.mkdir(parents=True, exist_ok=True)
+    check_output(page, PAGE)
+    check_output(file, SAVED)
     if isinstance(cluster, RealCluster):
         cluster.save_log(file.with_suffix(".log"))
         text = scripted_run_page(cluster.tell_whole_run(), cluster.failure, cluster.command, TEST_NAME.get())

@@ -7,7 +7,8 @@ from pathlib import Path
 
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import Replayed, replay
-from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import PAGE, check_output
 from logproof.checkers.results.quantity import quantity
 from logproof.cli.options import add_verbose
 from logproof.cli.report import Report, emit, text_aside
@@ -55,7 +56,8 @@ def write_pages(folder: Path, names: list[str]) -> None:
     from logproof.reports.pages.counterexample import counterexample_page, index_page  # noqa: PLC0415 - few need pages
 
     folder.mkdir(parents=True, exist_ok=True)
-    refuse_unwritable(folder / "index.html")
+    for name in (*names, "index"):
+        check_output(folder / f"{name}.html", PAGE)
     entries = []
     for name in names:
         replayed = replay(load(FOLDER / f"{name}.json"))

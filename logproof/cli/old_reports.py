@@ -13,6 +13,7 @@ from typing import Final
 
 from logproof.checkers.host.files.atomic_write import is_replaceable, write_atomically
 from logproof.checkers.results.verdict import UserError
+from logproof.cli.options import OUTPUTS
 
 UNFINISHED: Final = "No verdict: the last run of logproof has not finished, or had nothing to show here."
 PLACEHOLDERS: Final = {
@@ -24,9 +25,7 @@ PLACEHOLDERS: Final = {
         "  </testsuite>\n</testsuites>\n"
     ),
 }
-OPTION_OF_SUFFIX: Final = {".html": "--html", ".htm": "--html", ".xml": "--junit"}
 SHORTEST_OPTION: Final = len("--ht")
-START_BYTES: Final = 256
 
 
 def named_reports(arguments: Sequence[str]) -> Iterator[tuple[str, Path]]:
@@ -41,19 +40,9 @@ def named_reports(arguments: Sequence[str]) -> Iterator[tuple[str, Path]]:
                 yield option, Path(value if has_value else following)
 
 
-def is_report(option: str, path: Path) -> bool:
-    """Whether a file can be such a report. In `check --html history.jsonl`, the user has only forgotten a name."""
-    if not (path.is_file() and is_replaceable(path)):
-        return False
-    if path.suffix.lower() in OPTION_OF_SUFFIX:
-        return OPTION_OF_SUFFIX[path.suffix.lower()] == option and path.stat().st_size > 0
-    with path.open("rb") as file:
-        return file.read(START_BYTES).lstrip(b"\xef\xbb\xbf \t\r\n").startswith(b"<")
-
-
 def withdraw_old_reports(arguments: Sequence[str]) -> None:
     """Replace the reports that a command line names. If one can't be written, the command will say so."""
     for option, path in named_reports(arguments):
         with suppress(OSError, ValueError, UserError):
-            if is_report(option, path):
+            if is_replaceable(path) and OUTPUTS[option].has_written(path):
                 write_atomically(path, PLACEHOLDERS[option].encode())

@@ -5,11 +5,24 @@ from __future__ import annotations
 from argparse import Action, ArgumentParser, Namespace, _ActionsContainer, _ArgumentGroup
 from collections.abc import Collection, Iterable
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
-from logproof.checkers.host.files.atomic_write import refuse_unwritable
+from logproof.checkers.host.files import outputs
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.nearest_names import hint_for
+
+OUTPUTS: Final = {
+    "--graph": outputs.GRAPH,
+    "--html": outputs.PAGE,
+    "--itf": outputs.ITF,
+    "--junit": outputs.JUNIT,
+    "--out": outputs.HISTORY,
+    "--plot": outputs.PLOT,
+    "--save": outputs.SAVED,
+    "--svg": outputs.PICTURE,
+    "--tls": outputs.CERTIFICATE,
+}
+"""The kind of file that each option writes."""
 
 
 class AtLeast(Action):
@@ -22,10 +35,10 @@ class AtLeast(Action):
 
 
 class Writable(Action):
-    """Stores the path of a file that can be written, so that nobody waits for a result that can't be saved."""
+    """Stores the path of a file that may be written, so that nobody waits for a result that can't be saved."""
 
     def __call__(self, _parser: ArgumentParser, namespace: Namespace, value: Any, _option: str | None = None) -> None:
-        refuse_unwritable(value)
+        outputs.check_output(value, self.const)
         setattr(namespace, self.dest, value)
 
 
@@ -43,7 +56,7 @@ def add_number(parser: _ActionsContainer, option: str, default: int | None, text
 
 
 def add_output(parser: _ActionsContainer, option: str, text: str) -> None:
-    parser.add_argument(option, type=Path, action=Writable, metavar="FILE", help=text)
+    parser.add_argument(option, type=Path, action=Writable, const=OUTPUTS[option], metavar="FILE", help=text)
 
 
 def add_verbose(parser: _ActionsContainer, text: str) -> None:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 import sys
 from argparse import Namespace
-from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager, nullcontext, redirect_stdout
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext, redirect_stdout
 from dataclasses import dataclass
 
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.printable import printable
-from logproof.checkers.results.verdict import EXIT_CODES, VerdictName
+from logproof.checkers.results.verdict import EXIT_CODES, UserError, VerdictName
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,7 +37,7 @@ def no_verdict(reason: str) -> Report:
 
 
 def emit(report: Report, arguments: Namespace) -> int:
-    """Write the page and print the report. Returns the exit code. Raises UserError if the page can't be written."""
+    """Write the page and print the report. Returns the exit code. Raises UserError if a file can't be written."""
     try:
         if report.page is not None and arguments.html is not None:
             write_atomically(arguments.html, report.page().encode())
@@ -45,7 +45,22 @@ def emit(report: Report, arguments: Namespace) -> int:
         for line in _output_lines(report, arguments):
             print(line)
         sys.stdout.flush()
+    if (error := getattr(arguments, "unsaved", None)) is not None:
+        raise error
     return 0 if report.verdict is None else EXIT_CODES[report.verdict]
+
+
+@contextmanager
+def saving(arguments: Namespace) -> Iterator[None]:
+    """For writing --save. If that fails, as on a full disk, `emit` still prints the result, and then raises the error.
+
+    The report then says nothing of a saved file.
+    """
+    try:
+        yield
+    except UserError as error:
+        arguments.save = None
+        arguments.unsaved = error
 
 
 def render(report: Report, arguments: Namespace) -> str:

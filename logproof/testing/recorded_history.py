@@ -47,6 +47,7 @@ from logproof.checkers.history.linearizability.models.own_model import OwnModel,
 from logproof.checkers.history.logs.producers import PRODUCER_NAME
 from logproof.checkers.history.models.model_choice import LOG, OFFSETS
 from logproof.checkers.history.reading.detect import read_history
+from logproof.checkers.host.files.outputs import HISTORY, check_output
 from logproof.checkers.host.places import calling_line
 from logproof.checkers.host.watched_world import watching
 from logproof.checkers.results.printable import printable
@@ -316,6 +317,7 @@ class RecordedHistory:
 
     def save(self, path: str | Path) -> None:
         """Copy what was recorded so far to a file of JSON lines, which `logproof check` can check later."""
+        check_output(Path(path), HISTORY)
         try:
             shutil.copyfile(self._recorder.partial, path)
         except OSError as error:

@@ -12,6 +12,7 @@ from typing import Any
 import msgspec
 
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import TRACE, check_output
 from logproof.checkers.host.watched_world import watching
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance
@@ -118,6 +119,7 @@ class RecordedTrace:
 
     def save(self, path: str | Path) -> None:
         """Write the steps so far as JSON lines, for `logproof check --spec`."""
+        check_output(Path(path), TRACE)
         lines = list(self._lines)
         self._is_used = bool(lines)
         write_atomically(Path(path), b"".join(msgspec.json.encode(as_json(line)) + b"\n" for line in lines))

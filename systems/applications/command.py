@@ -11,14 +11,17 @@ from pathlib import Path
 from shlex import join
 from typing import TYPE_CHECKING, NamedTuple
 
-from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import SAVED, check_output
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import EXIT_CODES, UserError
 from logproof.cli.interruption import on_interrupt
+from logproof.cli.options import add_output
 from logproof.cli.report import Report, emit, render
 from logproof.systems.applications.application import EXPECTATIONS, PROMISES, Application, Task
 from logproof.systems.applications.process import printed_effects
 from logproof.systems.applications.records import read_lines, with_input
+from logproof.systems.faults.secrets import COMMAND
 from logproof.systems.schema_registry.avro import read_schemas
 from logproof.systems.wire.topic_option import topic_in
 
@@ -28,6 +31,7 @@ if TYPE_CHECKING:
     from logproof.systems.applications.simulated.saved_run import SavedRun
 
 DEFAULT_SCENARIO_FILE = Path("logproof-scenario.json")
+OWN_COMMANDS = "feed", "effects", "decode"
 REPEATED_OPTIONS = {
     "feed": None,
     "effects": None,
@@ -84,7 +88,7 @@ def add(parser: ArgumentParser) -> None:
         metavar="SECONDS",
         help="how much longer than usual it may be idle before it counts as stuck (15)",
     )
-    add("--html", type=Path, metavar="FILE", help="also write an HTML report")
+    add_output(parser, "--html", "also write an HTML report")
     add = parser.add_argument_group("payloads that are not JSON").add_argument
     add("--decode", metavar="COMMAND", help="prints the payload on its standard input as JSON")
     add("--schema", action="append", metavar="[TOPIC=]FILE", help="an Avro schema; the records are JSON; repeatable")
@@ -180,9 +184,8 @@ class SearchReporter:
             except UserError as error:
                 self.write_error = str(error)
 
-    @property
-    def command(self) -> str:
-        """The command that repeats the violation, if there is one."""
+    def command(self, *, is_for_a_file: bool) -> str:
+        """The command that repeats the violation, if there is one. A file gets none of the user's own commands."""
         arguments = self.arguments
         path = self.path if self.saved_content else arguments.scenario
         if path is None or self.search is None or self.search.failure is None:
@@ -193,21 +196,22 @@ class SearchReporter:
         words += ["--scenario", str(path)]
         for name, default in REPEATED_OPTIONS.items():
             if (value := getattr(arguments, name.replace("-", "_"))) != default:
-                words += [f"--{name}", str(value)]
+                words += [f"--{name}", COMMAND if is_for_a_file and name in OWN_COMMANDS else str(value)]
         if arguments.health_check:
             words.append("--health-check")
-        return printable(join([*words, "--", *arguments.program]))
+        return printable(join([*words, "--", *([COMMAND] if is_for_a_file else arguments.program)]))
 
     def report(self, search: Search) -> Report:
         from logproof.systems.applications.report import as_json, as_page, lines_of  # noqa: PLC0415
 
-        again = ["", f"Again: {self.command}"] if self.command else []
+        command = self.command(is_for_a_file=False)
+        again = ["", f"Again: {command}"] if command else []
         saved = {"scenario": str(self.path)} if self.saved_content else {}
         return Report(
             verdict=search.verdict,
             lines=lambda: [*lines_of(search), *again],
             json=lambda: as_json(search) | saved,
-            page=lambda: as_page(search, self.command),
+            page=lambda: as_page(search, self.command(is_for_a_file=True)),
         )
 
     def interrupted(self, progress: str) -> str:
@@ -230,8 +234,7 @@ def run(arguments: Namespace) -> int:
     task, script, saved = parse_request(arguments)
     run_search = search_of(arguments, saved)
     reporter = SearchReporter(arguments)
-    for path in (reporter.path, arguments.html):
-        refuse_unwritable(path)
+    check_output(reporter.path, SAVED)
     application = application_of(arguments)
     with text_progress() as (show, latest):
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.results.verdict import UserError
+from logproof.systems.faults.secrets import note_secrets, without_secrets
 
 TAIL_BYTES = 32 << 10
 TAIL_LINES = 12
@@ -37,7 +38,8 @@ def last_lines(output: Path) -> str:
     """The end of what a process has printed."""
     with suppress(OSError), output.open("rb") as file:
         file.seek(max(output.stat().st_size - TAIL_BYTES, 0))
-        lines = [line for line in file.read().decode(errors="replace").splitlines() if not STACK_FRAME.match(line)]
+        text = without_secrets(file.read().decode(errors="replace"))
+        lines = [line for line in text.splitlines() if not STACK_FRAME.match(line)]
         return "\n".join(line.expandtabs(4)[:LINE_MAX] for line in lines[-TAIL_LINES:])
     return ""
 
@@ -50,6 +52,7 @@ def printed_effects(command: str, directory: Path) -> list[bytes]:
 
 def output_of(command: str, variables: Mapping[str, str], given: bytes = b"") -> bytes:
     """What a command of the shell prints for some standard input. Raises CommandFailed."""
+    note_secrets([command], variables)
     try:
         process = subprocess.run(  # noqa: S602 - the user's own command
             command,
@@ -63,7 +66,7 @@ def output_of(command: str, variables: Mapping[str, str], given: bytes = b"") ->
     except subprocess.TimeoutExpired as error:
         raise CommandFailed(f"it took more than {COMMAND_SECONDS:.0f} s") from error
     if process.returncode:
-        raise CommandFailed(describe_exit(process.returncode, process.stderr.decode(errors="replace")))
+        raise CommandFailed(describe_exit(process.returncode, without_secrets(process.stderr.decode(errors="replace"))))
     return process.stdout
 
 

@@ -15,6 +15,7 @@ from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.plain_group import from_plain
 from logproof.systems.assignors.report import AssignorReport
 from logproof.systems.assignors.subjects import effort_for, open_subject
+from logproof.systems.faults.secrets import COMMAND
 
 
 def assert_assignor_holds(  # noqa: PLR0913 - those of the command
@@ -62,12 +63,10 @@ def assert_assignor_holds(  # noqa: PLR0913 - those of the command
 
 
 def arguments_for(target: object) -> str:
-    """The source code of the arguments that name an assignor in a test."""
+    """The source code of the arguments that name an assignor in a test. A report has no command and no variables."""
     if isinstance(target, Consumer):
-        options = {"env": dict(target.environment), "port": target.port, "topics": list(target.topics)}
-        return ", ".join(
-            [repr(list(target.command)), *(f"{name}={value!r}" for name, value in options.items() if value)]
-        )
+        options = {"env": target.environment and "ENV", "port": target.port, "topics": list(target.topics)}
+        return ", ".join([COMMAND, *(f"{name}={value}" for name, value in options.items() if value)])
     if isinstance(target, str):
         return repr(target)
     name = getattr(target, "__name__", "")

@@ -28,6 +28,7 @@ from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.plain_group import from_plain, to_plain
 from logproof.systems.assignors.report import AssignorReport
 from logproof.systems.assignors.subjects import effort_for, open_subject
+from logproof.systems.faults.secrets import COMMAND
 from logproof.version import __version__
 
 
@@ -116,6 +117,8 @@ def save(result: AssignorResult, target: str | Consumer, patience: float | None,
         refutations += [SavedRefutation(promise, to_plain(found.group), found.history) for found in distinct]
     if isinstance(target, str) and ".py:" in target:
         target = relative_subject(path.parent, target)
+    if isinstance(target, Consumer):
+        target = replace(target, command=(COMMAND,), environment={})
     saved = SavedFile(
         kind="assignor",
         version=2,
@@ -141,7 +144,7 @@ def saved_target(saved: SavedFile, arguments: Namespace) -> str | Consumer:
     """The assignor to replay. A file may come from anyone, so its command is never run. Raises UserError."""
     if isinstance(saved.assignor, Consumer):
         if arguments.consumer is None:
-            command = replay_command(arguments.file, saved.assignor)
+            command = replay_command(arguments.file, Consumer((COMMAND,)))
             raise UserError(f"{arguments.file}: name the consumer to run, as in: {command}")
         try:
             return replace(saved.assignor, command=tuple(split(arguments.consumer)), environment={})

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from math import inf
 from pathlib import Path
-from shlex import join
 from tempfile import TemporaryDirectory
 from typing import Final
 
@@ -16,6 +15,7 @@ from logproof.checkers.assignors.subject import Subject
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.python_process import PythonProcess
+from logproof.systems.faults.secrets import program_name
 
 PYTHON_PATIENCE: Final = 1.0
 CONSUMER_PATIENCE: Final = 5.0
@@ -64,6 +64,8 @@ def open_consumer(consumer: Consumer, folder: Path, patience: float) -> Iterator
         run = runner.get_loop().run_until_complete
         process = run(create())
         try:
-            yield Subject(join(consumer.command), lambda group: run(process.assign(group)), run(process.start()))
+            yield Subject(
+                program_name(consumer.command), lambda group: run(process.assign(group)), run(process.start())
+            )
         finally:
             run(process.close())

@@ -34,6 +34,7 @@ from logproof.systems.blackbox.steps import SavedScript, other_endings, read_scr
 from logproof.systems.blackbox.suite import REPEATS, Failure, Verdict, obstacle, verify
 from logproof.systems.blackbox.targets import StartedNodes, TargetOptions
 from logproof.systems.faults.command import PLACEHOLDER
+from logproof.systems.faults.secrets import COMMAND
 from logproof.systems.kafka_client.command_config import connection_settings
 
 
@@ -140,14 +141,15 @@ def trace_check_of(arguments: Namespace, expected: Expected) -> TraceCheck | Non
 
 
 def command_for(verdict: Verdict, replays: Mapping[str, str], arguments: Namespace) -> str:
-    """The command that repeats the first failure of a verdict, or else its check."""
+    """For reports: the command that repeats the first failure of a verdict, or else its check."""
+    start = f"--start {shlex.quote(arguments.start or '')}", f"--start {COMMAND}"
     if verdict.failures:
-        return replays[verdict.failures[0].violation.property]
+        return replays[verdict.failures[0].violation.property].replace(*start)
     if verdict.guarantee == TRACE and replays[TRACE]:
         return replays[TRACE]
     only = [verdict.guarantee] if verdict.guarantee in VISIBLE else []
     specs = [word for spec in arguments.specs or () for word in ("--spec", spec)]
-    return shlex.join(["logproof", "verify", *only, *target_words(arguments), *specs])
+    return shlex.join(["logproof", "verify", *only, *target_words(arguments), *specs]).replace(*start)
 
 
 def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:

@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from logproof.checkers.host.clock import now, sleep
+from logproof.systems.faults.secrets import without_secrets
 
 LOOK_SECONDS = 0.005
 TAIL_LINES = 5
@@ -43,7 +44,7 @@ class LogFile:
     def tail(self) -> str:
         """The last lines, for an error message, after the line that begins their stack trace."""
         with suppress(OSError):
-            lines = self.path.read_text(errors="replace").splitlines()
+            lines = without_secrets(self.path.read_text(errors="replace")).splitlines()
             causes = [line for line in lines[-CRASH_LINES:-TAIL_LINES] if CRASH.match(line)]
             shown = lines[-TAIL_LINES:]
             if causes:

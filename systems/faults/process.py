@@ -21,6 +21,7 @@ from pathlib import Path
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.log_file import LogFile
 from logproof.systems.faults.process_tree import continue_descendants, descendants, stop_descendants
+from logproof.systems.faults.secrets import note_secrets
 
 LOOPBACK = "127.0.0.1"
 STOP_SECONDS = 10.0
@@ -40,6 +41,7 @@ class Process:
         *,
         takes_input: bool = False,
     ) -> None:
+        note_secrets(command, environment)
         output.touch()
         self._control, theirs = socket.socketpair()
         with theirs:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from logproof.cli.options import add_output
 from logproof.cli.units import count, positive_seconds, rate, seconds, size
 from logproof.systems.audit.settings.risks import FAILURES
 
@@ -84,7 +85,7 @@ def add_throughput(parser: ArgumentParser) -> None:
     add_amounts(parser, size, "SIZE", [batch, fetch, *RATES])
     linger = Amount("linger", "5ms", "linger.ms, for the latency at low load")
     add_amounts(parser, seconds, "TIME", [*DELAYS, linger])
-    parser.add_argument("--plot", type=Path, metavar="FILE", help="plot the limits by batch size, as .svg or .png")
+    add_output(parser, "--plot", "plot the limits by batch size, as .svg or .png")
 
 
 def add_causality(parser: ArgumentParser) -> None:
@@ -111,7 +112,7 @@ def add_failure(parser: ArgumentParser) -> None:
         ("--one-in-flight", "the producer sends a batch only when the one before has an outcome"),
     ):
         parser.add_argument(name, action="store_true", help=text)
-    parser.add_argument("--out", type=Path, metavar="FILE", help="write the history, for `logproof check`")
+    add_output(parser, "--out", "write the history, for `logproof check`")
 
 
 def add_partitions(parser: ArgumentParser) -> None:
@@ -152,7 +153,7 @@ def add_latency(parser: ArgumentParser) -> None:
         "--refused", type=float, metavar="SHARE", help="share of requests that must be retried (0.001, 0.01 and 0.05)"
     )
     parser.add_argument("--no-simulation", action="store_true", help="only the formulas, which take no time")
-    parser.add_argument("--plot", type=Path, metavar="FILE", help="plot the parts by linger.ms, as .svg or .png")
+    add_output(parser, "--plot", "plot the parts by linger.ms, as .svg or .png")
 
 
 def add_amounts(parser: ArgumentParser, parse: Callable[[str], float], metavar: str, options: Iterable[Amount]) -> None:

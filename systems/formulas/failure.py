@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from argparse import Namespace
 
-from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.cli.report import Report, emit
 from logproof.systems.audit.settings.report import describe_producer
@@ -17,7 +17,6 @@ MESSAGES_SHOWN = 8
 
 def run(arguments: Namespace) -> int:
     """Returns 1 if acknowledged messages were lost, repeated or reordered."""
-    refuse_unwritable(arguments.out)
     setup = setup_of(arguments)
     cluster = FailureRun(setup)
     SCRIPTS[arguments.name](cluster)

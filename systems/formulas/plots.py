@@ -9,12 +9,11 @@ from io import BytesIO
 from pathlib import Path
 from typing import Any
 
-from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError
 
 
 def require_plottable(file: Path) -> None:
-    refuse_unwritable(file)
     if find_spec("matplotlib") is None:
         raise UserError("--plot needs matplotlib: pip install matplotlib")
     if file.suffix not in {".svg", ".png"}:
@@ -35,6 +34,6 @@ def plot_into(file: Path) -> Iterator[Any]:
         yield axes
         axes.grid(visible=True, alpha=0.3)
         axes.legend(fontsize=8)
-        without_date = {"Date": None} if file.suffix == ".svg" else None
-        figure.savefig(image, format=file.suffix.removeprefix("."), metadata=without_date, dpi=120)
+        metadata = {"Date": None, "Creator": "logproof"} if file.suffix == ".svg" else {"Software": "logproof"}
+        figure.savefig(image, format=file.suffix.removeprefix("."), metadata=metadata, dpi=120)
     write_atomically(file, image.getvalue())

@@ -18,7 +18,8 @@ from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import HISTORY, check_output
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.bugs import bug_names, bugs_of
 from logproof.checkers.simulator.history.recorder import Recorder
@@ -50,7 +51,7 @@ def record_simulation(arguments: Namespace, given: dict[str, str], recipe: Recip
         raise UserError(f"--operations {arguments.operations}: must be 1 or more")
     if arguments.out is None:
         raise UserError("--out FILE is missing: it names the file to which the history is written")
-    refuse_unwritable(arguments.out)
+    check_output(arguments.out, HISTORY)
     refuse_unknown_bug(arguments.bug, (*bug_names("cluster"), *GROUP_BUGS))
     if recipe is not None:
         return record_settings(arguments, {**recipe.settings, **given}, recipe.bug)

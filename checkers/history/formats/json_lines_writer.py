@@ -24,7 +24,8 @@ from typing import Literal, Self
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.files.atomic_write import is_replaceable
+from logproof.checkers.host.files.atomic_write import copy_mode, is_replaceable
+from logproof.checkers.host.files.outputs import HISTORY, check_output
 from logproof.checkers.results.verdict import UserError
 
 Completion = Literal["ok", "fail", "info"]
@@ -70,6 +71,7 @@ class Recorder:
     """
 
     def __init__(self, path: Path) -> None:
+        check_output(path, HISTORY)
         self.path = path
         resolved = path.resolve()
         self.partial = resolved.with_name(f"{resolved.name}{PARTIAL}") if is_replaceable(path) else path
@@ -79,9 +81,9 @@ class Recorder:
         self._written_bytes = 0
         self._failure: UserError | None = None
         try:
-            if path.is_dir():
-                raise IsADirectoryError(None, "it is a directory")
             self._descriptor = os.open(self.partial, os.O_WRONLY | os.O_CREAT, 0o666)
+            if self._has_partial_file:
+                copy_mode(resolved, self._descriptor)
         except (OSError, ValueError) as error:
             raise UserError(f"{path}: can't be written: {getattr(error, 'strerror', None) or error}") from error
         self._start = now()

@@ -76,11 +76,18 @@ def _replace(path: Path, data: bytes, *, is_durable: bool) -> None:
     with temporary_file(temporary_beside(path)) as temporary:
         descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o666)
         with os.fdopen(descriptor, "wb") as file:
+            copy_mode(path, descriptor)
             file.write(data)
             if is_durable:
                 file.flush()
                 os.fsync(file.fileno())
         temporary.replace(path)
+
+
+def copy_mode(path: Path, descriptor: int) -> None:
+    """Give a new file the permissions of the one that it will replace, so that a private file stays private."""
+    with suppress(FileNotFoundError):
+        os.fchmod(descriptor, stat.S_IMODE(path.stat().st_mode))
 
 
 @contextmanager

@@ -14,7 +14,7 @@ from logproof.checkers.results.verdict import UserError, Violated
 from logproof.cli.explore import INTERRUPTED, draw_violation, json_head
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.prove.traces import spec_options_in
-from logproof.cli.report import Report, emit, render
+from logproof.cli.report import Report, emit, render, saving
 from logproof.cli.spec_arguments import instance_of, parse_bound
 from logproof.reports.spec_proof import proof_lines, unproved_kinds
 
@@ -57,7 +57,8 @@ def run(arguments: Namespace) -> int:
     if arguments.unneeded_guards:
         notes += unneeded_guards(arguments, proof, properties)
     if isinstance(proof.verdict, Violated) and arguments.save is not None:
-        save(from_violation(proof.instance, proof.verdict, arguments.subject), arguments.save)
+        with saving(arguments):
+            save(from_violation(proof.instance, proof.verdict, arguments.subject), arguments.save)
     return emit(report_of(proof), arguments)
 
 

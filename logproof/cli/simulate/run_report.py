@@ -20,7 +20,7 @@ from logproof.checkers.simulator.saved.file import Origin, save
 from logproof.checkers.simulator.shrinking.shrink import shrink
 from logproof.checkers.simulator.story import Story, build_story
 from logproof.checkers.simulator.story.text import story_lines
-from logproof.cli.report import print_text
+from logproof.cli.report import print_text, saving
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.progress import text_progress
 
@@ -54,10 +54,12 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
     print_text(arguments, *describe_violation(story.violation, is_brief=True))
     command = command_for_seed(arguments, origin.seed) if origin else "logproof replay FILE"
     if arguments.save is not None:
-        save(shrunk, arguments.save, origin)
-        command = f"logproof replay {quote(str(arguments.save))}"
-        print(f"saved; to replay it: {command}", file=sys.stderr)
-    write_drawings(shrunk, story, arguments, command)
+        with saving(arguments):
+            save(shrunk, arguments.save, origin)
+            command = f"logproof replay {quote(str(arguments.save))}"
+            print(f"saved; to replay it: {command}", file=sys.stderr)
+    with saving(arguments):
+        write_drawings(shrunk, story, arguments, command)
     return shrunk.plan
 
 

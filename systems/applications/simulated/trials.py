@@ -20,6 +20,7 @@ from logproof.systems.applications.simulated.schedules import Schedule
 from logproof.systems.applications.trial import NO_FAULTS, Trial, TrialResult, open_trial
 from logproof.systems.event_loop.trace import TraceLine, first_difference
 from logproof.systems.event_loop.world import NoVerdict
+from logproof.systems.faults.secrets import note_secrets
 from logproof.systems.jvm.command import is_java
 
 T = TypeVar("T")
@@ -40,6 +41,7 @@ class Run:
 
 def launcher_for(application: Application) -> Launcher:
     """Raises UserError if the command can't be simulated."""
+    note_secrets(application.command, application.environment)
     return JavaLauncher(application.command) if is_java(application.command) else PythonLauncher(application)
 
 
