@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from itertools import groupby
-from operator import itemgetter
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import Unknown, Violated
-from logproof.specs.language import Spec
+from logproof.checkers.results.verdict import Holds, Unknown, Violated
 
 if TYPE_CHECKING:
     from logproof.checkers.prove.every_size.explanation import Explanation
@@ -21,18 +18,8 @@ ADVICE = (
 )
 
 
-def unproved_kinds(spec: Spec) -> dict[str, str]:
-    """The properties that no proof covers, each with the option of `explore` that checks it."""
-    options = dict.fromkeys((refinement.name for refinement in spec.refines), "--refine")
-    return options | dict.fromkeys((eventually.name for eventually in spec.liveness), "--liveness")
-
-
-def not_checked_lines(spec: Spec) -> list[str]:
-    """A line for the refinements and one for the liveness properties, if the spec has any."""
-    return [
-        f"not checked: {', '.join(name for name, _ in names)} (use logproof explore {option})"
-        for option, names in groupby(unproved_kinds(spec).items(), key=itemgetter(1))
-    ]
+def not_checked_lines(left_out: Sequence[str]) -> list[str]:
+    return [f"not checked: {', '.join(left_out)}"] if left_out else []
 
 
 def show_bounds(bounds: Mapping[str, int]) -> str:
@@ -47,9 +34,11 @@ def proof_lines(proof: SpecProof) -> Iterator[str]:
         yield f"violated: {verdict.broken}, by a counterexample of {quantity(verdict.trace.depth, 'step')}{bounds}"
     elif isinstance(verdict, Unknown):
         yield f"unknown: {verdict.reason}"
-    else:
+    if proof.is_induction_done:
         yield from proved_lines(proof)
-    yield from not_checked_lines(proof.instance.spec)
+    if isinstance(verdict, Holds) and proof.searched:
+        yield f"proved {scope_of(proof)}, by a search of all states: {', '.join(proof.searched)}"
+    yield from not_checked_lines(proof.left_out)
     if proof.failure is not None:
         yield from (f"  not proved: {place}" for place in proof.failure.places)
         if proof.failure.counterexample is not None:
@@ -66,7 +55,7 @@ def scope_of(proof: SpecProof) -> str:
     limits = [f"{name}={value}" for name, value in proof.fixed.items()]
     limits += (f"{size} {what}" for what, size in proof.constant_sizes.items())
     conditions = [*proof.conditions, *(f"{one} != {other}" for one, other in proof.assumed_different)]
-    if proof.is_for_every_size:
+    if proof.covers_every_size:
         scope = "for every size"
         conditions += switches
     elif proof.free_bounds:

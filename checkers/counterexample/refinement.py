@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from logproof.checkers.counterexample.faults import FAULT_ERRORS, message_of
-from logproof.specs.language import Record, Refinement, evaluate
+from logproof.specs.language import Record, Refinement
 from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import FIXED, Instance, Step, at
 
@@ -37,8 +37,7 @@ class RefinedStep:
 
 def upper_instance(lower: Instance, refinement: Refinement) -> Instance:
     """The upper spec with the bounds that follow from the lower one's. Raises SpecError if they are out of range."""
-    bounds: dict[str, int] = {name: evaluate(operand, lower.bounds) for name, operand in refinement.bounds.items()}
-    return at(refinement.upper, FIXED, **bounds)
+    return at(refinement.upper, FIXED, **refinement.upper_bounds(lower.spec, lower.bounds))
 
 
 class RefinementCheck:

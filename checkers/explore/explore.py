@@ -49,7 +49,10 @@ class IdsToldApart(Exception):
 
 
 def explore(instance: Instance, options: SearchOptions | None = None) -> Exploration:
-    """Search all reachable states, or up to the first violation. Raises UserError for an unknown property."""
+    """One search, for the named properties or else for the invariants and step properties. Users get `check_spec`.
+
+    Raises UserError for an unknown property.
+    """
     _, exploration = run_search(instance, options or SearchOptions())
     return exploration
 
@@ -230,8 +233,13 @@ def first_depths(search: Search) -> dict[str, int | None]:
     return first_by_name
 
 
-def vacuity(search: Search) -> str | None:
-    """Why a search without a violation proves little: actions or predicates that never count, or no change."""
+def is_complete(search: Search, verdict: Verdict) -> bool:
+    """Whether a search has found all states. It may still be vacuous."""
+    return isinstance(verdict, Holds) or (isinstance(verdict, Unknown) and verdict.reason == vacuity(search))
+
+
+def never_seen(search: Search) -> tuple[list[str], list[str]]:
+    """The actions that have not fired, and the `reachable` predicates that were not met, unless the spec allows it."""
     impossible = search.instance.impossible
     idle = [name for name, count in firings_by_action(search).items() if not count and name not in impossible]
     unmet = [
@@ -239,6 +247,12 @@ def vacuity(search: Search) -> str | None:
         for name, depth in first_depths(search).items()
         if depth is None and name.partition("(")[0] not in impossible
     ]
+    return idle, unmet
+
+
+def vacuity(search: Search) -> str | None:
+    """Why a search without a violation proves little: actions or predicates that never count, or no change."""
+    idle, unmet = never_seen(search)
     if not search.instance.actions:
         return "the spec has no actions, so nothing ever happens"
     reasons = [f"these actions never fire: {', '.join(idle)}"] if idle else []

@@ -26,10 +26,10 @@ class Progress:
 
 @dataclass(frozen=True, slots=True)
 class SearchOptions:
-    """The options of a search. Only `max_states` and `memory_bytes` can change a verdict, to unknown."""
+    """The options of a search. A limit can change a verdict only to unknown."""
 
     properties: tuple[str, ...] | None = None
-    """The invariants, step properties and refinements ("refines log_order") to check. None: all except refinements."""
+    """The names of the properties to check, such as "one_leader" or "refines log_order". None: all."""
     symmetric: bool | None = None
     """Whether interchangeable ids are renamed. None: if the code of the spec treats them alike."""
     workers: int = 2
@@ -52,6 +52,10 @@ class SearchOptions:
     """The address of a Dask cluster, as dask://HOST:PORT, whose workers hold and expand the states."""
     coverage: bool = False
     """Whether the lines of the spec that never run are looked for."""
+    refinements: bool = True
+    """False leaves out the refinements."""
+    liveness: bool = True
+    """False leaves out the liveness properties."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,18 +4,24 @@ A hypothesis is a condition that the proof prints with its verdict, a marked con
 properties, or a bound that it fixes. The last two must be covered by a printed condition, and each printed condition
 must be declared for its clauses in `specs.catalogue.hypotheses`. A proof with any other hypothesis is unknown.
 
+So is a proof that takes a predicate from a part whose proof lacks it, or whose theorem lacks an action of its spec or a
+property of one of its clauses.
+
 Left out: a condition in the code of a property that nobody has marked. It looks like a part of the property.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from functools import cache
 
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proof import Proof
+from logproof.checkers.prove.translation.shapes import is_switch
 from logproof.checkers.prove.translation.system import Function
+from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.catalogue.guarantees import CLAUSES, ID_PATTERN, guarantee_id
 from logproof.specs.catalogue.hypotheses import (
     BOUNDS_WITHOUT_EFFECT,
@@ -25,18 +31,19 @@ from logproof.specs.catalogue.hypotheses import (
     basis_of,
 )
 from logproof.specs.language.calls import functions_called_by
+from logproof.specs.language.history import without_update
 from logproof.specs.language.instance import FIXED
 
 
 def unfounded_hypotheses(proof: Proof, included: Mapping[str, Proof]) -> Iterator[str]:
     """What a proof takes for granted without a basis, in words. A lemma proves no clause, so it needs none."""
+    if (theorem := theorem_of(proof)) is not None:
+        yield from unproved_by_part(theorem, included)
+        yield from missing_from_theorem(proof, theorem)
     if not proof.clauses:
         return
-    for sentence in proof.assumptions:
-        declared = CONDITIONS[sentence].clauses if sentence in CONDITIONS else ()
-        if lacking := [clause for clause in clauses_under(sentence, proof) if clause not in declared]:
-            yield f'"{sentence}" is no declared assumption of {", ".join(lacking)}'
-    if (theorem := theorem_of(proof)) is None:
+    yield from unfounded_conditions(proof, included)
+    if theorem is None:
         return
     for clause in proof.clauses:
         conditions = conditions_of(clause, proof)
@@ -48,6 +55,83 @@ def unfounded_hypotheses(proof: Proof, included: Mapping[str, Proof]) -> Iterato
         for bound in limiting_bounds(proof, theorem):
             if bound not in explained:
                 yield f"{clause} is proved only for {bound}={theorem.instance.bounds[bound]}, and no assumption says so"
+
+
+def unfounded_conditions(proof: Proof, included: Mapping[str, Proof]) -> Iterator[str]:
+    """The printed conditions that are not declared, or that name a proof which is never run."""
+    for sentence in proof.assumptions:
+        declared = CONDITIONS[sentence].clauses if sentence in CONDITIONS else ()
+        if lacking := [clause for clause in clauses_under(sentence, proof) if clause not in declared]:
+            yield f'"{sentence}" is no declared assumption of {", ".join(lacking)}'
+        for name in CONDITIONS[sentence].basis.proofs if declared else ():
+            if name not in included or included[name].deep_only:
+                yield f'"{sentence}", but `verify` runs no proof {name}'
+
+
+def unproved_by_part(theorem: Theorem, included: Mapping[str, Proof]) -> Iterator[str]:
+    """What a theorem takes from its part, although the part's proof does not have it for the same sizes."""
+    given = *theorem.given, *theorem.given_steps
+    if theorem.part is None:
+        yield from (f"{function.__name__} is given, but the theorem names no part that proves it" for function in given)
+        return
+    name = theorem.part.proof
+    proved = theorem_of(included[name]) if name in included and not included[name].deep_only else None
+    if proved is None or proved.instance.spec is not theorem.part.theorem.instance.spec:
+        yield f"no proof {name} that `verify` runs is about the spec of the part"
+        return
+    lacking = set(theorem.given) - {*proved.given, *proved.state_predicates}
+    lacking |= set(theorem.given_steps) - set(proved.step_predicates)
+    yield from (f"{one.__name__} is given, but {name} does not prove it" for one in given if one in lacking)
+    whole, part = theorem.instance, proved.instance
+    for field, declared in theorem.part.fields.items():
+        if whole.spec.state.fields.get(field) is not declared:
+            yield f"the field {field} is not declared as in {name}"
+    own_bounds = {bound.name: bound for bound in whole.spec.bounds}
+    for bound in part.spec.bounds:
+        own = own_bounds.get(bound.name, bound)
+        is_fixed_alike = bound.name in theorem.fixed and whole.bounds[bound.name] == part.bounds[bound.name]
+        is_wider = own.low < bound.low or (is_switch(bound) and own.high > 1)
+        if is_wider or (bound.name in proved.fixed and not is_fixed_alike):
+            yield f"{name} does not cover each value of {bound.name}"
+
+
+def missing_from_theorem(proof: Proof, theorem: Theorem) -> Iterator[str]:
+    """What a spec declares, and a theorem that stands for it lacks. The verdict names the actions in `left_out`."""
+    if proof.spec not in NAMES or proof.left_out:
+        return
+    spec = find_spec(proof.spec)
+    proved = theorem.instance
+    steps = {proved.spec.initial, *map(without_update, proved.declared_actions)}
+    for function in (spec.initial, *spec.actions):
+        if function not in steps:
+            yield f"the theorem lacks {function.__name__} of {spec.name}"
+    predicates = {*theorem.state_predicates, *theorem.step_predicates, *theorem.given}
+    predicates |= {general.claimed for general in theorem.generalised if general.proved in predicates}
+    if proof.assumptions:  # a wrapper may add a condition that the proof prints
+        predicates |= {getattr(function, "__wrapped__", function) for function in predicates}
+    promises: tuple[Function, ...] = *spec.invariants, *spec.step_properties
+    for promise in promises:
+        if promise not in predicates and (clauses := set(clauses_named_by(promise)).intersection(proof.clauses)):
+            yield f"the theorem lacks {promise.__name__}, which states {', '.join(sorted(clauses))}"
+
+
+def clauses_named_by(predicate: Function) -> list[str]:
+    return (predicate.__doc__ or "").partition(":")[0].split(", ")
+
+
+def proofs_beneath(proof: Proof, clause: str, included: Mapping[str, Proof]) -> list[str]:
+    """The proofs on which a clause rests through a proof: its parts, and the proofs of its conditions with theirs."""
+    found = [name for condition in conditions_of(clause, proof) for name in condition.basis.proofs if name in included]
+    for name in tuple(found):
+        found += parts_of(included[name], included)
+    if proof.part is not None and (part := included.get(proof.part)) is not None:
+        found += proof.part, *(name for own in part.clauses for name in proofs_beneath(part, own, included))
+    return list(dict.fromkeys(found))
+
+
+def parts_of(proof: Proof, included: Mapping[str, Proof]) -> list[str]:
+    """The part of a proof, the part of that, and so on."""
+    return [proof.part, *parts_of(included[proof.part], included)] if proof.part and proof.part in included else []
 
 
 def clauses_under(sentence: str, proof: Proof) -> list[str]:
@@ -63,7 +147,12 @@ def conditions_of(clause: str, proof: Proof) -> list[Condition]:
 
 
 def theorem_of(proof: Proof) -> Theorem | None:
-    return proof.run.theorem(FIXED) if isinstance(proof.run, ProtocolProof) else None
+    return fixed_theorem(proof.run.theorem) if isinstance(proof.run, ProtocolProof) else None
+
+
+@cache
+def fixed_theorem(theorem: Callable[[str], Theorem]) -> Theorem:
+    return theorem(FIXED)
 
 
 def limiting_bounds(proof: Proof, theorem: Theorem) -> list[str]:
@@ -100,6 +189,6 @@ def marked_conditions(theorem: Theorem, clause: str) -> Iterator[tuple[Function,
     """The conditions in the code of those properties of a theorem whose docstrings begin with a clause."""
     called: dict[Function, None] = {}
     for predicate in (*theorem.state_predicates, *theorem.step_predicates):
-        if clause in (predicate.__doc__ or "").partition(":")[0].split(", "):
+        if clause in clauses_named_by(predicate):
             called |= dict.fromkeys(functions_called_by(predicate))
     return ((function, basis) for function in called if (basis := basis_of(function)))

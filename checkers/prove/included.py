@@ -10,9 +10,11 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.host.clock import now
+from logproof.checkers.prove.every_size import each_value
 from logproof.checkers.prove.every_size.clause_controls import BrokenTheorem, Control, StoredTrace
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.obligations import Obligations, Theorem
+from logproof.checkers.prove.every_size.obligations import Obligation, Obligations, Theorem
+from logproof.checkers.prove.every_size.part_steps import obligations_towards
 from logproof.checkers.prove.every_size.prover import Outcome, Prover
 from logproof.checkers.prove.every_size.small_sizes import small_proofs
 from logproof.checkers.prove.logic.hints import Hints
@@ -20,7 +22,7 @@ from logproof.checkers.prove.logic.solving import GLANCE, THOROUGH
 from logproof.checkers.prove.proof import WHOLE, NegativeControl, Proof, ProofResult, Share
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.checkers.prove.translation.shapes import is_switch
-from logproof.checkers.prove.weakening import weakened_properties
+from logproof.checkers.prove.weakening import weakened_claims
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.catalogue.guarantees import guarantee_id
 from logproof.specs.language import Spec
@@ -94,6 +96,7 @@ class ProtocolProof:
             spec=(self.oracle or theorem.instance.spec).name,
             left_out=self._actions_left_out(theorem),
             is_divisible=True,
+            part=None if theorem.part is None else theorem.part.proof,
             violated_by_controls=tuple(dict.fromkeys(control.violates for _, control in self._clause_controls())),
         )
 
@@ -108,7 +111,7 @@ class ProtocolProof:
         if effect is None:
             return self.theorem(variant)
         theorem = self.theorem(FIXED)
-        return effect.applied_to(replace(theorem, conjuncts=(*theorem.given, *theorem.conjuncts), given=()))
+        return effect.applied_to(replace(theorem, conjuncts=(*theorem.given, *theorem.conjuncts), given=(), part=None))
 
     def _clause_controls(self) -> list[tuple[str, Control]]:
         return [*self.clauses.items(), *((clause, effect.control) for clause, effect in self.effects.items())]
@@ -131,13 +134,15 @@ class ProtocolProof:
         prover = replace(self.prover(theorem, seed), hints=None if deep else Hints(read_table(self.cores_file)))
         every = list(obligations.all())
         outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in share.of(every)]
-        weakened = weakened_properties(theorem.instance.spec.name) if share.number == 0 else []
-        detail = "\n".join((*(str(outcome) for outcome in outcomes if outcome.hypotheses is None), *weakened))
+        problems = weakened_claims(theorem.instance.spec.name, deep=deep) if share.number == 0 else []
+        further = list(beside_induction(obligations)) if share.number == share.total - 1 else []
+        problems += (f"{one.key}: not proved" for one in further if not Prover(seed=seed).follows(one, (), THOROUGH))
+        detail = "\n".join((*(str(outcome) for outcome in outcomes if outcome.hypotheses is None), *problems))
         verdict = verdict_of(outcomes)
         keys = tuple(obligation.key for obligation in every)
         return ProofResult(
-            "unknown" if weakened and verdict == "holds" else verdict,
-            obligations=len(outcomes),
+            "unknown" if problems and verdict == "holds" else verdict,
+            obligations=len(outcomes) + len(further),
             paths=0,
             seconds=0,
             detail=detail,
@@ -186,6 +191,15 @@ class ProtocolProof:
         return all(
             Prover().follows_pointwise(one, hypotheses) or Prover().follows(one, hypotheses, GLANCE) for one in broken
         )
+
+
+def beside_induction(obligations: Obligations) -> Iterator[Obligation]:
+    """The obligations that justify what a theorem takes from its part, and what it generalises."""
+    theorem = obligations.theorem
+    if theorem.part is not None:
+        yield from obligations_towards(theorem.part, theorem, obligations.system)
+    for general in theorem.generalised:
+        yield from each_value.obligations_of(general, obligations.system)
 
 
 def read_table(file: Path) -> dict[str, Any]:

@@ -131,6 +131,10 @@ class Proof:
     """What it takes for granted without a proof or a declared assumption; see `hypotheses`. Then it is unknown."""
     violated_by_controls: tuple[str, ...] = ()
     """The properties of its spec that its controls must violate."""
+    part: str | None = None
+    """The proof from which it takes invariants. It holds only if that one does."""
+    rests_on: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """For each guarantee, the proofs of its part and of its conditions, and those on which these rest in turn."""
 
     def with_controls_required(self, result: ProofResult) -> ProofResult:
         """A proof of several clauses is unknown unless each of them has a control of its own."""
@@ -155,7 +159,8 @@ class Proof:
         conditions = f", if {', and '.join(self.assumptions)}" if self.assumptions else ""
         trust = f" (trusted without a proof: {', '.join(self.trusted)})" if self.trusted else ""
         actions = f", without the actions {', '.join(self.left_out)}" if self.left_out else ""
-        return f"{sizes}{conditions}{actions}{trust}"
+        part = f", with invariants from {self.part}" if self.part else ""
+        return f"{sizes}{part}{conditions}{actions}{trust}"
 
 
 def carry_out(proof: Proof, *, deep: bool) -> ProofResult:

@@ -5,6 +5,7 @@
 3. If that fails, further invariants are mined from the states of the search, and the proof is tried with them.
 4. A proof is checked twice more: its formulas against plain Python, and its induction by the back end for given sizes.
 5. Without a proof, searches at nearby bounds look for a real violation.
+6. Refinements and liveness properties are searched. They leave the verdict unknown, unless that search decides them.
 """
 
 from __future__ import annotations
@@ -18,8 +19,10 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from logproof.checkers.explore.explore import run_search, vacuity
+from logproof.checkers.explore.explore import is_complete, run_search
 from logproof.checkers.explore.options import SearchOptions
+from logproof.checkers.explore.selection import left_out
+from logproof.checkers.prove.beyond_induction import verdict_by_search
 from logproof.checkers.prove.every_size.explanation import Explanation, explain, smallest
 from logproof.checkers.prove.every_size.hypotheses_file import Hypotheses, read_hypotheses, write_table
 from logproof.checkers.prove.every_size.obligations import (
@@ -43,6 +46,7 @@ from logproof.checkers.prove.mining.houdini import Houdini
 from logproof.checkers.prove.symbolic.paths import TooManyPaths
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.checkers.prove.translation.shapes import Sizes, Unsupported, is_switch
+from logproof.checkers.prove.witnesses import verdict_on_vacuity
 from logproof.checkers.results.verdict import Holds, Unknown, UserError, Verdict, Violated
 from logproof.specs.language import Bound, Record, SpecError
 from logproof.specs.language.constants import Place
@@ -97,6 +101,12 @@ class SpecProof:
     """What the proof assumes of the bounds beyond their `low`, such as "size >= 1". Otherwise some type is empty."""
     constant_sizes: Mapping[str, int] = field(default_factory=dict)
     """The sizes that the spec writes as plain numbers, such as {"node ids": 3}."""
+    searched: tuple[str, ...] = ()
+    """The refinements and liveness properties that were asked for. Only a search has examined them."""
+    left_out: tuple[str, ...] = ()
+    """Those that were not asked for."""
+    is_induction_done: bool = False
+    """Whether `properties` are proved. The verdict may still be unknown because of `searched`."""
 
     @property
     def switches(self) -> list[str]:
@@ -123,8 +133,11 @@ class SpecProof:
 
     @property
     def is_for_every_size(self) -> bool:
-        has_limits = self.fixed or self.constant_sizes or self.assumed_different
-        return isinstance(self.verdict, Holds) and bool(self.free_bounds) and not has_limits
+        return isinstance(self.verdict, Holds) and self.covers_every_size
+
+    @property
+    def covers_every_size(self) -> bool:
+        return bool(self.free_bounds) and not (self.fixed or self.constant_sizes or self.assumed_different)
 
 
 class Strategy(NamedTuple):
@@ -149,6 +162,29 @@ def prove_spec(
     Beside it, NAME.cores.json gets the `Hints` of a proof that holds.
     """
     require_locality(instance.spec)
+    proof = prove_safety(instance, properties, fixed, solver_effort, hypotheses_file)
+    proof = replace(
+        proof,
+        searched=properties.others,
+        left_out=tuple(left_out(instance.spec, properties.others)),
+        is_induction_done=isinstance(proof.verdict, Holds),
+    )
+    if isinstance(proof.verdict, Violated) or not properties.others:
+        return proof
+    has_open_bounds = bool(proof.free_bounds or proof.switches)
+    found = verdict_by_search(instance, properties.others, has_open_bounds=has_open_bounds)
+    if isinstance(found, Violated):
+        return replace(proof, verdict=found, instance=instance, failure=None, is_induction_done=False, mined=())
+    return replace(proof, verdict=found) if proof.is_induction_done or not proof.properties else proof
+
+
+def prove_safety(
+    instance: Instance,
+    properties: SafetyProperties,
+    fixed: Collection[str],
+    solver_effort: int,
+    hypotheses_file: Path | None,
+) -> SpecProof:
     stored = {} if hypotheses_file is None else read_hypotheses(hypotheses_file)
     spec = instance.spec
     fixed = dict.fromkeys((*fixed, *(bound.name for bound in instance.spec.bounds if bound.premises)))
@@ -237,7 +273,7 @@ def refute(theorem: Theorem, instances: Iterable[Instance], result: SpecProof) -
 def attempt(theorem: Theorem, result: SpecProof, strategy: Strategy) -> SpecProof:
     """Search at the theorem's own bounds, and then try the induction."""
     instance = theorem.instance
-    found, states = search(theorem, instance)
+    found, states = search(theorem, instance, rules_out_vacuity=True)
     if not isinstance(found, Holds):
         return replace(result, verdict=found)
     if (smaller := with_few_slots(theorem)) is not instance:
@@ -257,7 +293,12 @@ def attempt(theorem: Theorem, result: SpecProof, strategy: Strategy) -> SpecProo
 
 
 def search(
-    theorem: Theorem, instance: Instance, states_max: int = SEARCHED_STATES_MAX, samples_max: int = SAMPLED_STATES_MAX
+    theorem: Theorem,
+    instance: Instance,
+    states_max: int = SEARCHED_STATES_MAX,
+    samples_max: int = SAMPLED_STATES_MAX,
+    *,
+    rules_out_vacuity: bool = False,
 ) -> tuple[Verdict, list[Record]]:
     """Search the first states of an instance, and return some of them. It holds unless it is violated or vacuous."""
     spec = replace(
@@ -267,13 +308,16 @@ def search(
         lemmas=(),
         step_lemmas=(),
         auxiliary_invariants=(),
+        refines=(),
         declared=(*instance.spec.bounds, *instance.spec.ablations),
     )
     done, exploration = run_search(
         Instance(spec, instance.bounds, instance.variant), SearchOptions(max_states=states_max, workers=1)
     )
     verdict = exploration.verdict
-    if isinstance(verdict, Violated) or (isinstance(verdict, Unknown) and verdict.reason == vacuity(done)):
+    if isinstance(verdict, Unknown) and not is_complete(done, verdict):
+        verdict = verdict_on_vacuity(done) if rules_out_vacuity else Holds()
+    if not isinstance(verdict, Holds):
         return verdict, []
     rows = done.store.all_states()
     sample = rows[np.unique(np.linspace(0, len(rows) - 1, min(len(rows), samples_max), dtype=np.int64))]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.verify.check import Evidence, GuaranteeCheck
 from logproof.specs.catalogue import NAMES as SPEC_NAMES
@@ -29,11 +28,11 @@ SUPPORTING_CHECKS: Final = "assignor-"
 
 
 def is_in_quick_core(check: GuaranteeCheck) -> bool:
-    """Whether `verify core --quick` runs a check. It has the slow proofs, but not the smaller specs."""
+    """Whether `verify core --quick` runs a check. It has all proofs, but no search of a smaller spec."""
     if check.effort == "deep" or not check.guarantees & CORE_GUARANTEES:
         return False
-    if proof := next((evidence.property for evidence in check.evidence if evidence.kind == "P"), None):
-        return is_core_proof(proof) and not check.is_control
+    if any(evidence.kind == "P" for evidence in check.evidence):
+        return not check.is_control
     if check.effort != "quick" or check.name.startswith(SUPPORTING_CHECKS):
         return False
     if check.name.startswith("fuzz-"):
@@ -42,13 +41,6 @@ def is_in_quick_core(check: GuaranteeCheck) -> bool:
     if check.name.startswith("control-of-"):
         return check.name.removeprefix("control-of-").partition("-")[0] in MAIN_SPECS
     return not any(map(is_of_smaller_spec, check.evidence))
-
-
-def is_core_proof(name: str) -> bool:
-    """Whether a proof is about a main spec or about an assignor."""
-    proof = proofs()[name]
-    is_of_assignor = proof.spec is None and any(one.startswith("ASSIGN") for one in proof.guarantees)
-    return proof.spec in MAIN_SPECS or is_of_assignor
 
 
 def is_of_smaller_spec(evidence: Evidence) -> bool:

@@ -16,6 +16,7 @@ from typing import Final
 from logproof.checkers.counterexample.shrink import steps_of, violating_prefix
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
+from logproof.checkers.explore.selection import select
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Violated
 from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck
@@ -25,7 +26,6 @@ from logproof.checkers.verify.model_checking import (
     fixed_check,
     guarantees_named,
     problem_of,
-    safety_properties,
 )
 from logproof.specs.catalogue import find_spec
 from logproof.specs.catalogue.findings import findings_that_break
@@ -119,7 +119,7 @@ def search_with_remedies(spec: str, **bounds: int) -> CheckOutcome:
     """
     whole = find_spec(spec)
     fixed = at(replace(whole, may_be_vacuous=(*whole.actions, *whole.reachable)), **bounds)
-    options = SearchOptions(properties=safety_properties(fixed.spec), workers=1)
+    options = SearchOptions(properties=select(fixed.spec, liveness=False).names, workers=1)
     rules = list(KAFKA_RULES[spec])
     found = list[str]()
     result = explore(with_rules(fixed, rules), options)

@@ -16,13 +16,13 @@ from shlex import quote
 
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import Replayed, replay
-from logproof.checkers.explore.explore import explore
-from logproof.checkers.explore.liveness.liveness import check_liveness
+from logproof.checkers.explore.check_spec import check_spec
 from logproof.checkers.explore.options import Exploration, SearchOptions
+from logproof.checkers.explore.selection import select
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
 from logproof.checkers.prove.locality import require_locality
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import Holds, Unknown, UserError, Verdict, Violated, worst_verdict
+from logproof.checkers.results.verdict import Holds, Unknown, UserError, Verdict, Violated
 from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.verify.liveness_bounds import LIVENESS_BOUNDS
 from logproof.specs.catalogue import all_specs, find_spec
@@ -112,11 +112,11 @@ def guarantees_named(spec: Spec, promise: Property) -> tuple[str, ...]:
 
 def fixed_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
     """The check that all safety properties of a spec hold at its default bounds."""
-    names = safety_properties(spec)
+    names = select(spec, liveness=False).names
     return GuaranteeCheck(
         name=spec.name,
         group=compiled_group(at(spec)),
-        command=f"logproof explore {spec.name}{' --refine' if spec.refines else ''}",
+        command=f"logproof explore {spec.name}{' --no-liveness' if spec.liveness else ''}",
         evidence=tuple(piece for piece in evidence if piece.property in names),
         run=partial(explore_fixed, spec.name),
         family=spec.name,
@@ -171,14 +171,6 @@ def liveness_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck
     )
 
 
-def safety_properties(spec: Spec) -> tuple[str, ...]:
-    """The names of the invariants, step properties and refinements."""
-    return (
-        *(predicate.__name__ for predicate in (*spec.invariants, *spec.step_properties)),
-        *(refinement.name for refinement in spec.refines),
-    )
-
-
 def compiled_group(instance: Instance) -> str:
     """A name for all instances that share a compiled spec, since compiling is most of the work."""
     return repr((instance.spec.name, instance.bounds, [action.__module__ for action in instance.declared_actions]))
@@ -188,7 +180,7 @@ def explore_fixed(spec: str, **bounds: int) -> CheckOutcome:
     """Explore the fixed version of a spec, at its default bounds but for those that are given."""
     instance = at(find_spec(spec), **bounds)
     require_locality(instance.spec)
-    result = explore(instance, SearchOptions(properties=safety_properties(instance.spec), workers=1))
+    result = check_spec(instance, SearchOptions(liveness=False, workers=1))
     return outcome_of(instance, result, problem_of(result.verdict))
 
 
@@ -196,10 +188,8 @@ def search_violation(expected: ExpectedViolation) -> Exploration:
     """Explore a variant until it breaks the property that it must. The verdict is that on this property."""
     instance = expected.instance
     breaks = expected.expect.breaks
-    if breaks not in {promise.name for promise in instance.spec.liveness}:
-        return explore(instance, SearchOptions(properties=(breaks,), workers=1))
-    result = check_liveness(instance, (breaks,), SearchOptions(properties=(), workers=1))
-    return replace(result.exploration, verdict=result.verdicts[breaks])
+    symmetric = False if breaks in select(instance.spec).liveness else None
+    return check_spec(instance, SearchOptions(properties=(breaks,), symmetric=symmetric, workers=1))
 
 
 def explore_variant(expected: ExpectedViolation) -> CheckOutcome:
@@ -280,8 +270,9 @@ def difference(expected: ExpectedViolation, verdict: Verdict) -> str | None:
 
 def explore_liveness(spec: str, **bounds: int) -> CheckOutcome:
     """Search, and check every liveness property on the graph."""
-    result = check_liveness(at(find_spec(spec), **bounds), None, SearchOptions(workers=1))
-    verdict = worst_verdict((result.exploration.verdict, *result.verdicts.values()))
-    states = result.exploration.distinct_states
+    result = check_spec(at(find_spec(spec), **bounds), SearchOptions(symmetric=False, refinements=False, workers=1))
+    states = result.distinct_states
     summary = f"holds in a graph of {quantity(states, 'state')}"
-    return CheckOutcome(verdict.verdict, summary, problem_of(verdict), figures={"distinct_states": states})
+    return CheckOutcome(
+        result.verdict.verdict, summary, problem_of(result.verdict), figures={"distinct_states": states}
+    )

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from itertools import product
 from typing import Final
 
 from logproof.checkers.host.cache_key.used_modules import file_name
-from logproof.checkers.prove.catalogue import module_of, proofs
+from logproof.checkers.prove.catalogue import OF_MAIN_SPECS, module_of, proofs
 from logproof.checkers.prove.proof import CONTROLS, OBLIGATIONS, WHOLE, Proof
 from logproof.checkers.verify.check import LEMMA, Evidence, GuaranteeCheck
 from logproof.checkers.verify.proof_outcome import division_of, run_proof
@@ -35,7 +35,7 @@ def checks(*, is_deep: bool = False) -> Iterator[GuaranteeCheck]:
                 command=f"logproof prove {proof.name}{' --deep' if is_deep else ''}",
                 evidence=evidence_of(proof),
                 run=partial(run_proof, proof, part, is_deep=is_deep),
-                effort="default" if proof.is_slow else "quick",
+                effort="default" if proof.is_slow or needs_the_longest(proof) else "quick",
                 roots=(file_name(run_proof.__module__), file_name(module_of(proof))),
                 is_long=proof.is_slow or proof.name == LONGEST_QUICK_PROOF,
                 division=division_of(proof, part, is_deep=is_deep) if proof.is_divisible else None,
@@ -43,6 +43,18 @@ def checks(*, is_deep: bool = False) -> Iterator[GuaranteeCheck]:
             yield check
             if not part.has_controls:
                 yield check_of_controls(proof, check)
+
+
+def needs_the_longest(proof: Proof) -> bool:
+    """Whether a proof takes invariants from that of replication, so that it can't be quick."""
+    return proof.part == OF_MAIN_SPECS["whole_replication"]
+
+
+def checks_beneath(checks: Iterable[GuaranteeCheck], guarantees: Collection[str]) -> set[str]:
+    """The names of the checks of all proofs on which some guarantees rest through the proofs among some checks."""
+    names = {check.name for check in checks}
+    chosen = (proof for proof in proofs().values() if f"proof-{proof.name}" in names)
+    return {f"proof-{lower}" for proof in chosen for name in guarantees for lower in proof.rests_on.get(name, ())}
 
 
 def check_of_controls(proof: Proof, of_obligations: GuaranteeCheck) -> GuaranteeCheck:

@@ -35,9 +35,9 @@ def select_checks(
     """The checks that support the named guarantees: those to run at an effort, and the others of `verify`.
 
     With --quick, a guarantee of the core gets only checks that `verify core --quick` has, unless others are named too.
-    Raises UserError if there are none to run.
+    At any effort, a proof comes with those on which it rests. Raises UserError if there are none to run.
     """
-    from logproof.checkers.verify import catalogue, core  # noqa: PLC0415 - they import all engines
+    from logproof.checkers.verify import catalogue, core, proofs  # noqa: PLC0415 - they import all engines
 
     ids = select_guarantees(names)
     other_names = [name for name in names if name.lower() != CORE]
@@ -57,13 +57,15 @@ def select_checks(
         return check.effort in affordable
 
     supporting = [check for check in catalogue.all_checks() if check.guarantees & ids]
-    checks = list(filter(is_run, supporting))
+    names_run = {check.name for check in supporting if is_run(check)}
+    names_run |= proofs.checks_beneath((check for check in supporting if check.name in names_run), ids)
+    checks = [check for check in supporting if check.name in names_run]
     if not checks:
         reason = f"its checks need more than --{effort}" if supporting else "there is no evidence for it yet"
         raise UserError(f"nothing to check for {', '.join(sorted(ids))}: {reason}")
     if has_quick_core:  # so that the slow proofs start first, and don't run alone at the end
         checks = [replace(check, effort="quick") for check in checks]
-    return checks, [check for check in supporting if is_in_plain_verify(check) and not is_run(check)]
+    return checks, [check for check in supporting if is_in_plain_verify(check) and check.name not in names_run]
 
 
 def is_in_plain_verify(check: GuaranteeCheck) -> bool:

@@ -23,14 +23,17 @@ def assert_proved(  # noqa: PLR0913 - the options are keywords
     variant: str = FIXED,
     ablations: Iterable[str] = (),
     properties: Iterable[str] = (),
+    refinements: bool = True,
+    liveness: bool = True,
     solver_effort: int = 1,
     hypotheses_file: str | PathLike[str] | None = None,
     **bounds: int,
 ) -> SpecProof:
-    """Assert that the invariants and step properties of a spec are proved for all values of its bounds.
+    """Assert that the properties of a spec are proved for all values of its bounds.
 
-    Bounds that are given keep their values. `properties` selects some by name. Refinements and liveness are not proved;
-    `assert_holds` checks them at given bounds. A `solver_effort` from 2 to 10 lets Z3 work longer on each query.
+    Bounds that are given keep their values. `properties` selects some by name. Refinements and liveness are proved
+    only if all bounds are given; `refinements=False` and `liveness=False` leave them to `assert_holds`.
+    A `solver_effort` from 2 to 10 lets Z3 work longer on each query.
     `hypotheses_file` keeps the invariants that each hard obligation needs, which makes the next proof faster.
 
     Returns:
@@ -51,7 +54,7 @@ def assert_proved(  # noqa: PLR0913 - the options are keywords
     instance = instance_of(spec, variant, ablations, bounds)
     proof = prove_spec(
         instance,
-        select_properties(instance.spec, list(properties)),
+        select_properties(instance.spec, list(properties), refinements=refinements, liveness=liveness),
         fixed=bounds,
         solver_effort=solver_effort,
         hypotheses_file=None if hypotheses_file is None else Path(hypotheses_file),

@@ -180,7 +180,7 @@ def any_record_is_processed_at_most_once(s: State) -> bool:
     """END-1.once: the one record at `WATCHED_OFFSET` is not processed twice.
 
     Z3 proves this form in place of the one above, since it builds on the proof of `group_offsets`, which counts one
-    record. The choice of that record changes no run, and the proof holds for each choice. So it covers all records.
+    record. The prover checks that the choice of that record changes no run. So the proof covers all records.
     """
     return not is_at_most_once(s) or all(
         outcome.times_processed <= 1 for offset, outcome in enumerate(s.outcomes) if offset == WATCHED_OFFSET

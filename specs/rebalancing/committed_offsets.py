@@ -141,6 +141,12 @@ def is_being_written(before: State, after: State, commit: int) -> bool:
     return was_in_flight and after.offsets.commits[commit].stage != offsets.SENT
 
 
+def lacks_room_for_commit(s: State) -> bool:
+    """Whether only the bound on its log keeps the coordinator from storing a commit, and so from a handover."""
+    o = s.offsets
+    return o.end == offsets.MAX_WRITES and any(commit.stage == offsets.WRITTEN for commit in o.commits)
+
+
 def has_processed_all(s: State) -> bool:
     """Whether the owner of the partition has processed all records. If it commits first, all that it has committed.
 

@@ -10,6 +10,7 @@ from logproof.specs.transactions.state import (
     ABORT,
     COMMIT,
     DATA,
+    LOG_SIZE,
     MAX_TRANSACTIONS,
     ONGOING,
     PARTITIONS,
@@ -117,7 +118,13 @@ def fenced_producers_change_nothing(before: State, after: State) -> bool:
 
 def readers_can_go_on(s: State) -> bool:
     """TXN-6.ends: no partition has an open transaction."""
-    return all(not has_open_transaction(s.partitions[p]) for p in range(PARTITIONS))
+    return all(not has_open_transaction(s.partitions[p]) or lacks_room_for_marker(s, p) for p in range(PARTITIONS))
+
+
+def lacks_room_for_marker(s: State, partition: int) -> bool:
+    """Whether only the bound on its log keeps a partition from getting the marker that the coordinator owes it."""
+    is_owed = is_ending(s.coordinator) and contains(s.coordinator.partitions, partition)
+    return is_owed and len(s.partitions[partition].log) == LOG_SIZE
 
 
 # ------------------------------------------------------------------------------------------------ what must be possible

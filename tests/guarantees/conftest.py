@@ -6,6 +6,7 @@ from hypothesis.internal.conjecture import providers
 from hypothesis.statistics import collector, describe_statistics
 
 from logproof.checkers.counterexample.file_format import from_violation, save
+from logproof.checkers.explore.check_spec import check_spec
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.results.verdict import Violated
 from logproof.checkers.search.story import describe_violation
@@ -20,7 +21,6 @@ from logproof.specs.language.instance import at
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.message import message_look
 from logproof.testing.pytest_plugin import kept_file
-from logproof.testing.spec_assertion import explore_everything
 from tests.guarantees.injected_bugs import find_injected_bug
 from tests.guarantees.machines import run_machine
 from tests.guarantees.plugin import is_long
@@ -87,7 +87,7 @@ def run_check(request, bug, session_folder, selected_checks):
         subject = check.evidence[0].subject if check.evidence else None
         if outcome.problem and outcome.verdict == "violated" and outcome.caught is None and subject in NAMES:
             instance = at(find_spec(subject), **outcome.figures.get("bounds", {}))
-            fail_if_violated(instance, explore_everything(instance, SearchOptions(workers=1)).verdict)
+            fail_if_violated(instance, check_spec(instance, SearchOptions(workers=1)).verdict)
         if outcome.problem:
             fail_with_outcome(request, check, outcome)
         return outcome

@@ -7,10 +7,10 @@ import pytest
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import SearchOptions
+from logproof.checkers.explore.selection import select
 from logproof.checkers.prove.every_size.small_sizes import is_overflow
 from logproof.checkers.results.verdict import Holds, Unknown, Violated, worst_verdict
 from logproof.checkers.verify import larger_bounds
-from logproof.checkers.verify.model_checking import safety_properties
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language.instance import at
 
@@ -22,7 +22,7 @@ NOT_RAISED = {
 
 def verdict_of(instance):
     """Liveness needs the whole graph, so it is checked only if the search for safety is complete."""
-    options = SearchOptions(properties=safety_properties(instance.spec), max_states=STATES_MAX, workers=1)
+    options = SearchOptions(properties=select(instance.spec, liveness=False).names, max_states=STATES_MAX, workers=1)
     verdict = explore(instance, options).verdict
     if verdict != Holds() or not instance.spec.liveness:
         return verdict

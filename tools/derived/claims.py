@@ -1,29 +1,41 @@
-"""The claims: the properties and the steps of each main spec, as formulas. A part is a main spec.
+"""The claims: the properties, the steps and the premises of each main spec. A part is a main spec.
 
-A file is replaced only if the spec means something else than the file says. If the spec now claims less, what is lost
-is printed, and stored only with `--allow-weaker`.
+A file of formulas is replaced only if the spec means something else than the file says. If the spec now claims less,
+what is lost is printed, and stored only with `--allow-weaker`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import Final, get_args
+from typing import Final
+
+import msgspec
 
 from logproof.checkers.prove.every_size.stored_claims import read_claims
-from logproof.checkers.prove.weakening import INCLUDED, ClaimKind, claims_file, claims_of
+from logproof.checkers.prove.every_size.stored_premises import premises_of
+from logproof.checkers.prove.weakening import (
+    INCLUDED,
+    KINDS,
+    ClaimKind,
+    Stored,
+    claims_file,
+    claims_of,
+    digest_of_claims,
+    premises_file,
+    read_premises,
+)
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Spec
 from tools.derived import DerivedFiles
 
-KINDS: Final[tuple[ClaimKind, ...]] = get_args(ClaimKind)
-KEPT_BOUNDS: Final = "watched_offset", "first_epoch", "renumbered", "balanced", "commits"
+KEPT_BOUNDS: Final = "watched_offset", "first_epoch", "renumbered", "balanced"
 """A higher value of these bounds gives the spec other steps, and not more of them."""
 BOUNDS_OF_PROPERTIES: Final[Mapping[str, Mapping[str, int]]] = {
     "partition_log": {"log_size": 3, "max_records": 3},
     "whole_replication": {"replicas": 3, "max_partition_epoch": 4},
     "classic_group_offsets": {"members": 3},
-    "consumer_group_offsets": {"members": 3, "commits": 1},
+    "consumer_group_offsets": {"members": 3},
 }
 """Where the properties are stored at higher bounds than the steps, since a violation may need a third party."""
 
@@ -46,9 +58,22 @@ def is_up_to_date(spec: Spec, kind: ClaimKind) -> bool:
     return file.exists() and claims_of(spec, kind, bounds_for(spec, kind)).are_same_as(read_claims(file))
 
 
+def todays_premises(spec: Spec) -> Stored:
+    return Stored(digest_of_claims(spec), premises_of(spec))
+
+
+def has_its_files(spec: Spec) -> bool:
+    """The digest is stored only with formulas that mean the same as the code, so these need no comparison."""
+    files = {kind: claims_file(spec, kind) for kind in KINDS}
+    if not all(file.exists() for file in (premises_file(spec), *files.values())):
+        return False
+    has_bounds = all(read_claims(file).bounds == bounds_for(spec, kind) for kind, file in files.items())
+    return has_bounds and read_premises(spec) == todays_premises(spec)
+
+
 def outdated_specs(names: Iterable[str] = INCLUDED) -> list[str]:
-    """The specs that claim more or less than is stored. Writes nothing."""
-    return [name for name in names if not all(is_up_to_date(find_spec(name), kind) for kind in KINDS)]
+    """The specs whose code is not that for which their claims were stored. Writes nothing."""
+    return [name for name in names if not has_its_files(find_spec(name))]
 
 
 def losses_of(spec: Spec, kind: ClaimKind) -> Iterator[str]:
@@ -67,6 +92,8 @@ def write_claims(spec: Spec, *, allows_weaker: bool = False) -> bool:
     """Replace the files of a spec that are out of date. Returns False, and writes none, if that loses too much."""
     outdated = [kind for kind in KINDS if not is_up_to_date(spec, kind)]
     losses = [loss for kind in outdated for loss in losses_of(spec, kind)]
+    if premises_file(spec).exists():
+        losses += premises_of(spec).losses_from(read_premises(spec).premises)
     for loss in losses:
         print(f"{spec.name}: {loss}", flush=True)
     if losses and not allows_weaker:
@@ -74,6 +101,7 @@ def write_claims(spec: Spec, *, allows_weaker: bool = False) -> bool:
     for kind in outdated:
         claims_of(spec, kind, bounds_for(spec, kind)).store(claims_file(spec, kind))
         print(f"wrote {claims_file(spec, kind).name}", flush=True)
+    premises_file(spec).write_bytes(msgspec.json.format(msgspec.json.encode(todays_premises(spec)), indent=1) + b"\n")
     return True
 
 

@@ -28,9 +28,8 @@ from typing import Any
 
 import numpy as np
 
-from logproof.checkers.compiler.specs.renaming import symmetry_of
 from logproof.checkers.counterexample.fairness import Promise, fairness_group_key, promises_of
-from logproof.checkers.explore.explore import VACUITY_HINT, vacuity
+from logproof.checkers.explore.explore import VACUITY_HINT, is_complete
 from logproof.checkers.explore.liveness.fair_components import Array, Fairness, Graph, Group, fair_components
 from logproof.checkers.explore.liveness.graph_algorithms import ShortestPaths
 from logproof.checkers.explore.liveness.lasso import NO_LIMIT, Lasso, LassoSearch, shortest_lasso
@@ -54,7 +53,6 @@ from logproof.specs.language.instance import Instance
 from logproof.specs.language.nearest_names import hint_for
 from logproof.specs.language.predicates import Member
 
-SYMMETRY_IS_OFF = "symmetry is off: liveness needs the steps between the states as they are"
 WITHIN_CONSTRAINTS = "{}: the goal follows every trigger within the constraint; triggers beyond it are not examined"
 
 
@@ -72,7 +70,7 @@ class LivenessResult:
 
     verdicts: Mapping[str, Verdict]
     exploration: Exploration
-    """The result of the search before. Its notes say why symmetry is off."""
+    """The result of the search before."""
     states: int
     edges: int
     """The number of steps that change the state. Two steps between the same states count as two."""
@@ -89,11 +87,14 @@ def check_liveness(
     `options` are those of the search, which may check other properties too. The verdict is unknown if the search has
     reached a limit or found another violation. Raises UserError for an unknown name and for a compact search.
     """
-    options = options or SearchOptions()
+    choose_liveness(instance, names)  # refuses a wrong name before the search
+    return liveness_after(*search_for_graph(instance, options or SearchOptions()), names)
+
+
+def liveness_after(search: StateSearch, exploration: Exploration, names: tuple[str, ...] | None) -> LivenessResult:
+    """Check liveness on the states of a search that has kept them in memory, without symmetry."""
+    instance = search.instance
     properties = choose_liveness(instance, names)
-    search, exploration = search_for_graph(instance, options)
-    if options.symmetric is not False and symmetry_of(instance.struct).kinds:
-        exploration = replace(exploration, notes=(*exploration.notes, SYMMETRY_IS_OFF))
     started = now()
     reason = obstacle(search, exploration)
     if reason is not None:
@@ -137,14 +138,14 @@ def obstacle(search: StateSearch, exploration: Exploration) -> str | None:
     verdict = exploration.verdict
     if isinstance(verdict, Violated):
         return f"not checked: the search ended at a violation of {verdict.broken}, before it found all states"
-    if isinstance(verdict, Unknown) and verdict.reason != vacuity(search):
+    if isinstance(verdict, Unknown) and not is_complete(search, verdict):
         return verdict.reason
     limit = search.options.memory_bytes if search.options.memory_bytes is not None else usable_bytes()
     needed = graph_bytes(search)
     if needed > limit:
         return (
             f"out of memory: the graph of {search.store.count} states needs {needed >> 20} MiB "
-            f"and may take {limit >> 20}; try smaller bounds"
+            f"and may take {limit >> 20}; try smaller bounds, or --no-liveness"
         )
     return None
 

@@ -10,13 +10,16 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, lru_cache
+from typing import NamedTuple, cast
 
 from logproof.checkers.prove.induction.induction import INITIAL, RANGES, SAFETY
 from logproof.checkers.prove.logic import terms
 from logproof.checkers.prove.logic.terms import TRUE, Term, and_
 from logproof.checkers.prove.translation.path import Requirement
 from logproof.checkers.prove.translation.system import Function, System, Transition
-from logproof.specs.language import SpecError
+from logproof.specs.language import Record, SpecError
+from logproof.specs.language.calls import functions_called_by
+from logproof.specs.language.history import without_update
 from logproof.specs.language.instance import Instance
 
 FAULTS = "no faults"
@@ -25,6 +28,39 @@ ROOM = "room in "
 """The prefix in the name of an obligation which says that a container never overflows."""
 AFTER_STEP = " after the step"
 """The suffix in the name of a hypothesis about the state after the step, such as the goal of an earlier obligation."""
+
+
+@dataclass(frozen=True)
+class Part:
+    """The theorem of another proof, about some fields of the state. `part_steps` shows that it holds in the whole."""
+
+    proof: str
+    theorem: Theorem
+
+    @cached_property
+    def fields(self) -> Mapping[str, object]:
+        """The declared fields of the part's state, without its history variables."""
+        spec = self.theorem.instance.spec
+        state = spec.state if spec.history_variables is None else spec.history_variables.state.__bases__[0]
+        return cast("type[Record]", state).fields
+
+    @cached_property
+    def actions(self) -> frozenset[Function]:
+        return frozenset(map(without_update, self.theorem.instance.declared_actions))
+
+    def action_taken_by(self, action: Function) -> Function | None:
+        """The action of the part that an action of the whole is, or calls. Z3 checks that it does just that."""
+        if action in self.actions:
+            return action
+        return next((callee for callee in functions_called_by(action) if callee in self.actions), None)
+
+
+class ForEachValue(NamedTuple):
+    """An invariant that follows from one of the theorem, since that holds for each value of a bound."""
+
+    claimed: Function
+    proved: Function
+    bound: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,9 +80,12 @@ class Theorem:
     step_lemmas: tuple[Function, ...] = ()
     """Step properties that are proved first, so that the other obligations of a step may assume them."""
     given: tuple[Function, ...] = ()
-    """Invariants that another theorem proves for the same steps. They are assumed before and after each step."""
+    """Invariants that the proof of `part` has. They are assumed before and after each step."""
     given_steps: tuple[Function, ...] = ()
-    """Step properties that another theorem proves for the same steps."""
+    """Step properties that the proof of `part` has. They are assumed for each action that takes a step of the part."""
+    part: Part | None = None
+    generalised: tuple[ForEachValue, ...] = ()
+    """`each_value` has their obligations."""
 
     def __post_init__(self) -> None:
         """Raises SpecError if a name is ambiguous, because obligations and hypotheses go by their names."""
@@ -109,6 +148,8 @@ class Obligation:
     """The ids that the action takes."""
     earlier_goals: Mapping[str, Term] = field(default_factory=dict)
     """That the conjuncts before this one hold after the step. A stored hint may name them, but no search tries them."""
+    condition: Term = TRUE
+    """That the action is enabled, which is a part of `given`."""
 
     @property
     def key(self) -> str:
@@ -166,37 +207,47 @@ class Obligations:
             yield Obligation(SAFETY, name, goal, facts, conjuncts, system.in_range, predicate.requirements)
             conjuncts = conjuncts | {name: predicate.holds}  # a later consequence may assume this one
 
+    def _action_of(self, section: str) -> Function:
+        return next(action.source for action in self.theorem.instance.actions if action.name == section)
+
     def step_of(self, section: str) -> Transition:
         if section == INITIAL:
             return self.system.initial
-        action = next(action.source for action in self.theorem.instance.actions if action.name == section)
+        action = self._action_of(section)
         self.system.check_history_variables(action)
         return self.system.step(action)
 
-    def _given_for(self, step: Transition) -> dict[str, Term]:
+    def _given_about(self, section: str, step: Transition) -> dict[str, Term]:
+        """What the part's proof says of a step, provided that the step is enabled and meets no fault."""
         system = self.system
-        formulas = self._formulas(self.theorem.given)
-        for function in self.theorem.given:
+        theorem = self.theorem
+        formulas = {}
+        for function in theorem.given:
             formulas[function.__name__ + AFTER_STEP] = system.invariant_after(step, system.predicate(function))
-        for function in self.theorem.given_steps:
-            predicate = system.predicate(function, states=2)
-            formulas[function.__name__] = system.property_of(step, predicate, with_requirements=False)
+        if theorem.given_steps and theorem.part and theorem.part.action_taken_by(self._action_of(section)):
+            for function in theorem.given_steps:
+                predicate = system.predicate(function, states=2)
+                formulas[function.__name__] = system.property_of(step, predicate, with_requirements=False)
         return formulas
 
     def _of_step(self, section: str) -> Iterator[Obligation]:
         system = self.system
         step = self.step_of(section)
         is_initial = section == INITIAL
-        hypotheses = {} if is_initial else self._given_for(step) | self._formulas(self.theorem.state_predicates)
+        of_part = {} if is_initial else self._formulas(self.theorem.given)
+        own = {} if is_initial else self._formulas(self.theorem.state_predicates)
+        hypotheses = {} if is_initial else of_part | self._given_about(section, step) | own
         ranges = () if is_initial else system.in_range
         given = (*system.sizes.facts, *step.in_range)
         for name, requirements in by_obligation(step.requirements).items():
             goal = and_(*(requirement.formula for requirement in requirements))
-            yield Obligation(section, name, goal, given, hypotheses, ranges, tuple(requirements))
+            yield Obligation(section, name, goal, given, of_part | own, ranges, tuple(requirements))
 
         def after_step(name: str, goal: Term, *, reads_order: bool = False) -> Obligation:
             known = (*given, step.is_enabled, *(step.permutations if reads_order else ()))
-            return Obligation(section, name, goal, known, hypotheses, ranges, parameters=step.ids)
+            return Obligation(
+                section, name, goal, known, hypotheses, ranges, parameters=step.ids, condition=step.is_enabled
+            )
 
         yield after_step(RANGES, and_(*(formula for formula in step.ranges if formula not in ranges)))
         if self._counts_records:

@@ -6,7 +6,7 @@ small sizes, and only the conjuncts that were needed there are assumed for every
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from logproof.checkers.prove.every_size.obligations import Obligation
@@ -34,7 +34,9 @@ class Outcome:
         if self.hypotheses is not None:
             return f"{self.obligation.key}: holds"
         if self.counterexample is None:
-            return f"{self.obligation.key}: unknown (Z3 finds no proof, and there is no small counterexample)"
+            return (
+                f"{self.obligation.key}: unknown (Z3 finds no proof, nor a counterexample at the sizes that it tries)"
+            )
         return f"{self.obligation.key}: violated\n{self.counterexample}"
 
 
@@ -95,8 +97,16 @@ class Prover:
 
     def refute(self, obligation: Obligation) -> Outcome:
         """Look only for a counterexample to induction."""
-        found = (small.counterexample(obligation.section, obligation.name) for small in self.small)
+        return self._refute_in(self.small, obligation)
+
+    def _refute_in(self, smalls: Iterable[SmallProof], obligation: Obligation) -> Outcome:
+        found = (small.counterexample(obligation.section, obligation.name) for small in smalls)
         return Outcome(obligation, None, next((one for one in found if one is not None), None))
+
+    def _refute_nearby(self, obligation: Obligation) -> Outcome:
+        """A fault may need another value of a bound that the step or the goal reads, such as a switch that is off."""
+        names = {symbol.name for symbol in obligation.goal.symbols | obligation.condition.symbols}
+        return self._refute_in((one for small in self.small[:1] for one in small.neighbours(names)), obligation)
 
     def search(self, obligation: Obligation) -> Outcome:
         """Find hypotheses from which the goal follows, or else a counterexample to induction."""
@@ -113,7 +123,8 @@ class Prover:
                 tried.append(tuple(needed))
                 if self.follows(obligation, needed, USUAL):
                     return Outcome(obligation, tuple(needed))
-        return Outcome(obligation, self._with_more_than(obligation, tried[-1] if tried else ()))
+        names = self._with_more_than(obligation, tried[-1] if tried else ())
+        return self._refute_nearby(obligation) if names is None else Outcome(obligation, names)
 
     def _with_more_than(self, obligation: Obligation, nearly: tuple[str, ...]) -> tuple[str, ...] | None:
         """Try one more hypothesis, more effort, and all hypotheses.

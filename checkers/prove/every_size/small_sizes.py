@@ -19,6 +19,7 @@ from logproof.checkers.prove.induction.counterexample import CounterexampleToInd
 from logproof.checkers.prove.induction.induction import RANGES, SAFETY, Induction, Invariant
 from logproof.checkers.prove.symbolic.paths import TooManyPaths
 from logproof.checkers.prove.symbolic.solver import solver
+from logproof.checkers.prove.translation.shapes import is_switch
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.schema import Scalar, Shape, Vector
@@ -33,6 +34,8 @@ class SmallProof:
 
     def __init__(self, theorem: Theorem, instance: Instance) -> None:
         self.instance = instance
+        self._theorem = theorem
+        self._neighbours: dict[tuple[int, ...], SmallProof] = {}
         conjuncts = *theorem.given, *theorem.conjuncts
         self._invariant = Invariant(instance, conjuncts, theorem.consequences, theorem.step_predicates)
         self._sections: dict[str, list[small.Obligation]] = {}
@@ -40,6 +43,27 @@ class SmallProof:
     @cached_property
     def _induction(self) -> Induction:
         return Induction(self._invariant)
+
+    def neighbours(self, names: Collection[str]) -> Iterator[SmallProof]:
+        """The theorem with other values for some bounds: each alone moved by one, and all switches on, or off."""
+        instance = self.instance
+        bounds = [bound for bound in instance.spec.bounds if bound.name in names]
+        switches = [bound.name for bound in bounds if is_switch(bound)]
+        changes = [{name: 1 - instance.bounds[name]} for name in switches]
+        changes += (dict.fromkeys(switches, value) for value in (1, 0))
+        for bound in bounds:
+            values = instance.bounds[bound.name] + 1, instance.bounds[bound.name] - 1
+            changes += ({bound.name: value} for value in values if bound.low <= value <= bound.high)
+        for bounds_there in (instance.bounds | change for change in changes):
+            key = tuple(bounds_there.values())
+            with suppress(SpecError):  # some type is empty at these bounds
+                if key not in self._neighbours and bounds_there != instance.bounds:
+                    other = Instance(instance.spec, bounds_there, instance.variant)
+                    self._neighbours[key] = SmallProof(self._theorem, other)
+        return (small for small in self._neighbours.values() if self._differs_only_in(names, small))
+
+    def _differs_only_in(self, names: Collection[str], other: SmallProof) -> bool:
+        return all(name in names for name, _ in other.instance.bounds.items() - self.instance.bounds.items())
 
     def _section(self, section: str) -> list[small.Obligation]:
         """Raises TooManyPaths, or SpecError for code that this back end can't run."""

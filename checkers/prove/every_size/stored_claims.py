@@ -4,15 +4,14 @@ A theorem says that some properties hold after any of some steps. It says less i
 also if a step is gone: a guard is stricter, or an action notes something else in a field that excuses a property. Each
 proof then still succeeds. An implication covers every state at the stored bounds, reachable or not. It holds if code is
 only rewritten, if a property is made stronger, and if the spec gets further steps or fields.
-
-Left out: fairness, and the initial states.
+The initial states count as steps. `stored_premises` has the fairness.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 import z3
@@ -65,17 +64,19 @@ class Claims:
             self.formulas[f"the trigger of {eventually.name}"] = z3.Not(is_triggered)
 
     def add_steps(self, fields: Collection[str]) -> None:
-        """For each action, the pairs of states that are not its steps, as far as some fields can tell."""
+        """The states that are not initial, and for each action the pairs that are not its steps, in some fields."""
+        start = self.symbolic.initial(self.before)
+        is_initial = z3.And(*start.in_range, start.accepted, *self._has_values(start.values, fields))
+        self.formulas["the theorem about the initial states"] = z3.Not(is_initial)
         for action in self.symbolic.instance.actions:
             step = self.symbolic.step(action, self.before)
-            cells = zip(self.fields, self.after.cells, step.after, strict=True)
-            effects = (
-                term == written
-                for field, cell, value in cells
-                if field in fields
-                for term, written in matching_terms(cell.value, value)
-            )
-            self.formulas[f"the theorem about {action.name}"] = z3.Not(z3.And(*step.in_range, step.enabled, *effects))
+            is_step = z3.And(*step.in_range, step.enabled, *self._has_values(step.after, fields))
+            self.formulas[f"the theorem about {action.name}"] = z3.Not(is_step)
+
+    def _has_values(self, values: Sequence[Any], fields: Collection[str]) -> Iterator[z3.BoolRef]:
+        for field, cell, value in zip(self.fields, self.after.cells, values, strict=True):
+            if field in fields:
+                yield from (term == written for term, written in matching_terms(cell.value, value))
 
     def store(self, file: Path) -> None:
         texts = {name: as_text(formula) for name, formula in self.formulas.items()}

@@ -116,7 +116,6 @@ PROOFS = (
             "ones only those that move. Fenced members neither join nor assign. Only the commits of members of the "
             "current generation are written, none after the partition has gone to another member, and so the commits "
             "of different owners come in turn. No step of the group breaks the theorem of `group_offsets`.",
-            supports=("END-1", "OFF-2", "TXN-4"),
         ),
         is_slow=True,
     ),

@@ -53,6 +53,7 @@ def ownership_theorem(variant: str) -> Theorem:
         main_properties.only_what_moves_is_revoked,
         properties.consumers_keep_what_is_theirs,
         main_properties.static_member_keeps_its_partitions,
+        properties.returning_members_are_admitted,
         main_properties.stopped_static_members_stay,
         main_properties.outdated_commits_are_refused,
         committed_offsets.late_commits_are_refused,
@@ -146,6 +147,5 @@ PROOFS = (
         "owner, and writes none after the partition has gone to another member, so the commits of different owners "
         "come in turn. Members give up only what moves, and a static member keeps its partitions until its "
         "session ends. No step of the group breaks the theorem of `group_offsets`.",
-        supports=("END-1", "OFF-2", "TXN-4"),
     ),
 )

@@ -1,8 +1,7 @@
 """The proofs of END-1: for any group whose commits come in turn, and for the main spec of each protocol.
 
 The composition hands on the invariants of the parts, and only those of `specs.end_to_end.inductive_invariant` are new.
-Each proof takes the theorem of its group as given: each of its steps is a step of the group, or leaves all the group's
-fields alone.
+Each proof takes the invariants of offsets from the proof of its group.
 """
 
 from __future__ import annotations
@@ -12,7 +11,7 @@ from dataclasses import replace
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.every_size.obligations import ForEachValue, Part, Theorem
 from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proof import Proof
 from logproof.checkers.prove.proofs.classic_group_offsets import classic_theorem
@@ -34,6 +33,9 @@ from logproof.specs.rebalancing.classic_group_offsets.inductive_invariant import
 
 WITHIN_RANGES = preparing_groups_have_no_assignment, completing_groups_are_new
 """With these, the steps of a classic group meet no fault, which each proof shows for all its steps."""
+EACH_RECORD = ForEachValue(
+    properties.records_are_processed_at_most_once, properties.any_record_is_processed_at_most_once, "watched_offset"
+)
 
 
 def with_logs(of_group: Theorem, spec: Spec, variant: str) -> Theorem:
@@ -50,8 +52,9 @@ def with_logs(of_group: Theorem, spec: Spec, variant: str) -> Theorem:
     )
 
 
-def given_the_group(of_group: Theorem, spec: Spec, variant: str) -> Theorem:
+def given_the_group(group: Part, spec: Spec, variant: str) -> Theorem:
     """The theorem of `spec`, which takes the invariants of offsets from the group's proof and proves only its own."""
+    of_group = group.theorem
     whole = with_logs(of_group, spec, variant)
     needed = *offsets_theorem(FIXED).conjuncts, commits_come_in_turn, *WITHIN_RANGES
     return replace(
@@ -59,19 +62,21 @@ def given_the_group(of_group: Theorem, spec: Spec, variant: str) -> Theorem:
         conjuncts=whole.conjuncts[len(of_group.conjuncts) :],
         consequences=inductive_invariant.CONSEQUENCES,
         given=tuple(one for one in of_group.conjuncts if one in needed),
+        part=group,
+        generalised=(EACH_RECORD,),
     )
 
 
 def theorem_of_any_group(variant: str) -> Theorem:
-    return given_the_group(offsets_theorem(FIXED), end_to_end.SPEC, variant)
+    return given_the_group(Part("group_offsets", offsets_theorem(FIXED)), end_to_end.SPEC, variant)
 
 
 def theorem_of_classic_groups(variant: str) -> Theorem:
-    return given_the_group(classic_theorem(FIXED), classic.SPEC, variant)
+    return given_the_group(Part("classic_group_offsets", classic_theorem(FIXED)), classic.SPEC, variant)
 
 
 def theorem_of_consumer_groups(variant: str) -> Theorem:
-    return given_the_group(ownership_theorem(FIXED), consumer.SPEC, variant)
+    return given_the_group(Part("consumer_group_offsets", ownership_theorem(FIXED)), consumer.SPEC, variant)
 
 
 def with_each_protocol(

@@ -1,14 +1,13 @@
 """The proofs of TXN-4: for any group that lets commits come in turn, and for the main spec of each protocol.
 
-Each takes the invariants of its part as given, and proves only those of `specs.end_to_end.transactions`. That is sound
-since each of its steps is one step of the part, or leaves all the part's fields alone.
+Each takes the invariants of its part as given, and proves only those of `specs.end_to_end.transactions`.
 """
 
 from __future__ import annotations
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.every_size.obligations import Part, Theorem
 from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proofs import end_to_end
 from logproof.specs.catalogue.hypotheses import ASSUMED_EXACTLY_ONCE, IN_TURN_EXACTLY_ONCE
@@ -21,7 +20,8 @@ from logproof.specs.language.instance import FIXED, at
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 
 
-def given_the_part(of_part: Theorem, spec: Spec, variant: str) -> Theorem:
+def given_the_part(part: Part, spec: Spec, variant: str) -> Theorem:
+    of_part = part.theorem
     given = *of_part.given, *of_part.conjuncts
     in_turn = () if commits_come_in_turn in given else (commits_come_in_turn,)
     return Theorem(
@@ -30,19 +30,23 @@ def given_the_part(of_part: Theorem, spec: Spec, variant: str) -> Theorem:
         properties.INVARIANTS,
         fixed=of_part.fixed,
         given=given,
+        part=part,
     )
 
 
 def theorem_of_any_group(variant: str) -> Theorem:
-    return given_the_part(end_to_end.theorem_of_any_group(FIXED), any_group.SPEC, variant)
+    part = Part("end_to_end", end_to_end.theorem_of_any_group(FIXED))
+    return given_the_part(part, any_group.SPEC, variant)
 
 
 def theorem_of_classic_groups(variant: str) -> Theorem:
-    return given_the_part(end_to_end.theorem_of_classic_groups(FIXED), classic.SPEC, variant)
+    part = Part("classic_end_to_end", end_to_end.theorem_of_classic_groups(FIXED))
+    return given_the_part(part, classic.SPEC, variant)
 
 
 def theorem_of_consumer_groups(variant: str) -> Theorem:
-    return given_the_part(end_to_end.theorem_of_consumer_groups(FIXED), consumer.SPEC, variant)
+    part = Part("consumer_end_to_end", end_to_end.theorem_of_consumer_groups(FIXED))
+    return given_the_part(part, consumer.SPEC, variant)
 
 
 def offset_is_not_committed(before: State, s: State, _commit: int) -> None:

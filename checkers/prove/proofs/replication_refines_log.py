@@ -6,9 +6,10 @@ from dataclasses import replace
 from typing import Any
 
 from logproof.checkers.prove.every_size.clause_controls import Control
-from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.every_size.obligations import Part, Theorem
 from logproof.checkers.prove.included import ProtocolProof
-from logproof.specs.language.instance import at
+from logproof.checkers.prove.proofs.replication_messages import messages_theorem
+from logproof.specs.language.instance import FIXED, at
 from logproof.specs.log import partition_log
 from logproof.specs.replication.whole_replication import with_clients
 from logproof.specs.replication.whole_replication.proof import refinement
@@ -34,6 +35,7 @@ def refinement_theorem(variant: str) -> Theorem:
         fixed=("consumers",),
         given=refinement.GIVEN,
         given_steps=refinement.GIVEN_STEPS,
+        part=Part("replication_messages", messages_theorem(FIXED)),
     )
 
 
@@ -49,7 +51,7 @@ EVERY_SIZE = ProtocolProof(
 PROOFS = (
     EVERY_SIZE.as_proof(
         "What a producer and a consumer see of a replicated partition, at any of its brokers, is a run of "
-        "`partition_log`. The proof takes eleven properties from `replication_messages`.",
+        "`partition_log`.",
         ("elections are clean", "one consumer stands for each, since none affects a broker or another consumer"),
         supports=("LOG-7",),
     ),

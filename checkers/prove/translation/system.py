@@ -184,7 +184,10 @@ class System:
 
     @cached_property
     def initial(self) -> Transition:
-        return self._run(self.instance.spec.initial, is_initial=True)
+        return self.initial_by(self.instance.spec.initial)
+
+    def initial_by(self, function: Function) -> Transition:
+        return self._run(function, is_initial=True)
 
     def step(self, action: Function) -> Transition:
         if action not in self._steps:

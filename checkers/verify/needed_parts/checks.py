@@ -23,7 +23,6 @@ from logproof.checkers.prove.proofs import (
     main_specs,
     replication_messages,
 )
-from logproof.checkers.prove.weakening import lost_claims
 from logproof.checkers.verify.check import LEMMA, CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.verify.needed_parts.by_proofs import ProofNeeds
 from logproof.checkers.verify.needed_parts.by_runs import RunNeeds, recorded_runs
@@ -108,26 +107,17 @@ def check_share(spec: str, share: Share) -> CheckOutcome:
     return CheckOutcome("holds", f"each of {len(omissions)} guards and effects is needed, or has a reason")
 
 
-def check_steps(spec: str) -> CheckOutcome:
-    """A part that is altered may still be needed. So each stored step must also still be a step."""
-    if problems := list(lost_claims(find_spec(spec), "steps")):
-        return CheckOutcome("unknown", "", "\n".join(problems))
-    return CheckOutcome("holds", "the spec still has each of its stored steps")
-
-
 def checks() -> Iterator[GuaranteeCheck]:
     """They are lemmas of each guarantee of the proof: they can fail it, but give it no letter."""
     for spec, proof in PROOFS.items():
         guarantees = sorted(set(map(guarantee_id, proof.clauses)))
-        runs = {f"stored-steps-{spec}": partial(check_steps, spec)}
         for share in shares_for(SHARES.get(spec, 1)):
-            runs[f"needed-parts-{spec}-{share.number + 1}"] = partial(check_share, spec, share)
-        for name, run in runs.items():
+            name = f"needed-parts-{spec}-{share.number + 1}"
             yield GuaranteeCheck(
                 name=name,
                 group=name,
                 command=f"logproof verify {guarantees[0]} --deep",
                 evidence=tuple(Evidence(guarantee, "P", LEMMA, proof.name) for guarantee in guarantees),
-                run=run,
+                run=partial(check_share, spec, share),
                 effort="deep",
             )

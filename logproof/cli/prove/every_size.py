@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from argparse import Namespace
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
 
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.load_spec import describe_ablations
-from logproof.checkers.prove.induction.bounded import SafetyProperties, select_properties
+from logproof.checkers.prove.induction.bounded import SafetyProperties
 from logproof.checkers.results.verdict import UserError, Violated
 from logproof.cli.explore import INTERRUPTED, draw_violation, json_head
 from logproof.cli.interruption import on_interrupt
-from logproof.cli.prove.traces import spec_options_in
+from logproof.cli.prove.traces import chosen_properties, spec_options_in
 from logproof.cli.report import Report, emit, render
 from logproof.cli.spec_arguments import instance_of, parse_bound
-from logproof.reports.spec_proof import proof_lines, unproved_kinds
+from logproof.reports.spec_proof import proof_lines
 
 if TYPE_CHECKING:
     from logproof.checkers.prove.spec_proof import SpecProof
@@ -34,7 +34,7 @@ def run(arguments: Namespace) -> int:
         raise UserError("--deep is for the included proofs: a spec is always proved for every size")
     arguments.subject = arguments.names[0]
     instance = instance_of(arguments)
-    properties = select_properties(instance.spec, arguments.property)
+    properties = chosen_properties(arguments, instance)
     started = now()
     notes: list[str] = []
 
@@ -62,12 +62,14 @@ def run(arguments: Namespace) -> int:
 
 
 def unneeded_guards(arguments: Namespace, proof: SpecProof, properties: SafetyProperties) -> list[str]:
-    """Prove the same properties again without each guard and each effect."""
+    """Prove the same invariants and step properties again without each guard and each effect."""
     from logproof.checkers.explore.omissions import describe_unneeded  # noqa: PLC0415 - for a quick start
     from logproof.checkers.prove.spec_proof import prove_spec  # noqa: PLC0415
 
+    safety = replace(properties, others=())
+
     def is_proved(instance: Instance) -> bool:
-        return prove_spec(instance, properties, proof.fixed, arguments.solver_effort or 1).verdict.verdict == "holds"
+        return prove_spec(instance, safety, proof.fixed, arguments.solver_effort or 1).verdict.verdict == "holds"
 
     if proof.verdict.verdict != "holds":
         return ["--unneeded-guards checks nothing, since the spec is not proved"]
@@ -89,8 +91,8 @@ def as_json(arguments: Namespace, proof: SpecProof) -> dict[str, Any]:
         "fixed": dict(proof.fixed),
         "conditions": list(proof.conditions),
         "assumed_different": [list(pair) for pair in proof.assumed_different],
-        "properties": list(proof.properties),
-        "not_checked": list(unproved_kinds(proof.instance.spec)),
+        "properties": [*proof.properties, *proof.searched],
+        "not_checked": list(proof.left_out),
         "obligations": proof.obligations,
         "mined": list(proof.mined),
         "unlimited": list(proof.unlimited),

@@ -18,7 +18,7 @@ def is_settled(s: State) -> bool:
 
     Harm: The group never settles: some partition stays without the consumer that should read it.
     """
-    if not any(is_working(s, m) for m in range(MEMBERS)):
+    if not any(is_working(s, m) for m in range(MEMBERS)) or committed_offsets.lacks_room_for_commit(s):
         return True
     return s.state == state.STABLE and all(
         s.group.assignment[m] == 0 or (state.is_in_generation(s, m) and s.consumers[m].owned == s.group.assignment[m])

@@ -17,7 +17,7 @@ def is_settled(s: State) -> bool:
 
     Harm: The group never settles: some partition stays without the consumer that should read it.
     """
-    if not any(consumer.is_running for consumer in s.consumers):
+    if not any(consumer.is_running for consumer in s.consumers) or committed_offsets.lacks_room_for_commit(s):
         return True
     return (
         s.unassigned == 0

@@ -20,13 +20,28 @@ def is_out_of_epochs(s: State) -> bool:
     return not controller.can_change_partition(s, state.current(s).leader_epoch + (1 if lacks_leader else 0))
 
 
+def was_created_without_isr(s: State) -> bool:
+    """Kafka refuses a new partition whose brokers are all fenced, or that has none. The spec allows it."""
+    return s.metadata[0].isr == 0
+
+
+def is_stuck(s: State) -> bool:
+    """Whether the partition can't recover for a reason that only the spec has."""
+    return is_out_of_epochs(s) or was_created_without_isr(s)
+
+
+def is_broker_down(s: State) -> bool:
+    """A broker that waits for its registration may stay down, since fencing is a fault here, and need not happen."""
+    return any(registration.stage == state.REQUEST for registration in s.registrations)
+
+
 def has_leader(s: State) -> bool:
     """REP-8.leader: the partition has a leader, which knows that it leads.
 
     Harm: The partition never gets a leader again, although a replica that could lead is back.
     """
     elected = state.current(s).leader
-    return is_out_of_epochs(s) if elected == NONE else state.leads(s, elected)
+    return is_broker_down(s) or (is_stuck(s) if elected == NONE else state.leads(s, elected))
 
 
 def no_write_waits(s: State) -> bool:
@@ -35,10 +50,12 @@ def no_write_waits(s: State) -> bool:
     Harm: A producer waits for ever for the response to a write, although all faults have ended.
     """
     elected = state.current(s).leader
+    if is_broker_down(s):
+        return True
     if any(state.leads(s, r) and r != elected for r in range(REPLICAS)):
         return False
     if elected == NONE or count(state.current(s).isr) < MIN_INSYNC_REPLICAS:
-        return is_out_of_epochs(s)
+        return is_stuck(s)
     return s.replicas[elected].high_watermark == s.replicas[elected].log_end_offset
 
 
@@ -48,7 +65,8 @@ def isr_is_full(s: State) -> bool:
     Harm: A replica stays outside of the ISR for ever, although all faults have ended.
     """
     partition = state.current(s)
-    return is_out_of_epochs(s) or all(contains(partition.isr | partition.unassigned, r) for r in range(REPLICAS))
+    is_full = all(contains(partition.isr | partition.unassigned, r) for r in range(REPLICAS))
+    return is_full or is_stuck(s) or is_broker_down(s)
 
 
 ELECTIONS = Fairness((controller.controller_elect_leader, controller.controller_elect_uncleanly))

@@ -35,7 +35,7 @@ from logproof.checkers.prove.proof import WHOLE, Proof, ProofResult, Share
 from logproof.model.group.assignors.assignment import join_order
 from logproof.model.group.assignors.range import range_share, share_out, topic_ranges
 from logproof.model.group.assignors.round_robin import next_turn
-from logproof.model.group.assignors.sticky import moving_partitions, without_partitions
+from logproof.model.group.assignors.sticky import general_target, moving_partitions, without_partitions
 from logproof.model.group.assignors.sticky_constrained import ConstrainedAssignmentBuilder, keep_limit
 from logproof.model.group.assignors.uniform import gets_one_more
 from logproof.specs.catalogue.guarantees import guarantee_id
@@ -55,6 +55,8 @@ class ProofOutline(NamedTuple):
     trusted: tuple[summaries.Trusted, ...]
     controls: tuple[Control, ...]
     deep_controls: tuple[Control, ...] = ()
+    assumed: tuple[object, ...] = ()
+    """The functions whose summary is a condition that the proof prints."""
 
     @property
     def clauses(self) -> tuple[str, ...]:
@@ -72,6 +74,16 @@ class ProofOutline(NamedTuple):
             str(getattr(code, "__qualname__", code)): LEMMAS[code] for code in summarised if code in LEMMAS
         }
 
+    def unfounded_summaries(self) -> list[str]:
+        """The summaries that are neither trusted nor assumed, and that no lemma proves from other founded ones."""
+        subjects = self.with_lemmas().values()
+        founded = {*self.assumed, *(one.code for one in self.all_trusted)}
+        lemmas = {code: lemma for code, lemma in LEMMAS.items() if any(lemma is subject for subject in subjects)}
+        for _ in lemmas:
+            founded |= {code for code, lemma in lemmas.items() if founded.issuperset(lemma.program.summaries)}
+        used = {code for subject in subjects for code in subject.program.summaries}
+        return sorted(str(getattr(code, "__qualname__", code)) for code in used - founded)
+
 
 def conditions_by_subject(plan: ProofOutline) -> dict[str, Conditions]:
     proofs: dict[str, Conditions] = {}
@@ -85,6 +97,9 @@ def prove_assignors(
     plan: ProofOutline, *, deep: bool, seed: int = 0, share: Share = WHOLE, cores_file: Path | None = None
 ) -> ProofResult:
     started = now()
+    if unfounded := plan.unfounded_summaries():
+        detail = f"nothing proves the summary of {', '.join(unfounded)}: give it a lemma, or a fingerprint"
+        return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=detail)
     if edits := "\n".join(summaries.edits_of(plan.all_trusted)):
         violation = random_violation(tuple(dict.fromkeys(SUBJECTS[name].assignor for name in plan.subjects)))
         verdict: Final = "violated" if violation else "unknown"
@@ -250,6 +265,7 @@ PLANS: Final = {
                 ("ASSIGN-5.mixed",),
             ),
         ),
+        assumed=(general_target,),
     ),
     "uniform_any_group": ProofOutline(
         ("server-uniform",),

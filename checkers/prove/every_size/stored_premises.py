@@ -1,0 +1,73 @@
+"""What the theorems of a spec take for granted besides its steps: the fairness, and the values of its bounds.
+
+Liveness says less if it assumes more fairness, or if its goal need no longer stay. A proof for every size says less if
+a bound begins at a higher value. None of that is a formula about states, so it is stored as data.
+
+Left out: a fair action that gets further steps. Its fairness then assumes more, too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+import msgspec
+
+from logproof.checkers.prove.translation.shapes import is_switch
+from logproof.specs.language import Eventually, Spec
+
+DEMANDS: Final = "at least once", "again and again", "from some time on"
+"""When a goal must hold, the weakest demand first."""
+
+
+class Liveness(msgspec.Struct, frozen=True):
+    """What a liveness property demands, and what it assumes."""
+
+    demand: str
+    fairness: dict[str, bool]
+    """Whether each fairness condition is strong."""
+
+
+class Premises(msgspec.Struct, frozen=True):
+    """The liveness properties of a spec, the `low` of each bound, and the bounds that are only 0 or 1."""
+
+    liveness: dict[str, Liveness]
+    lowest: dict[str, int]
+    switches: list[str]
+
+    def losses_from(self, stored: Premises) -> Iterator[str]:
+        """A sentence for each further premise. The stored formulas notice a liveness property that is gone."""
+        for name, old in stored.liveness.items():
+            new = self.liveness.get(name, old)
+            if DEMANDS.index(new.demand) < DEMANDS.index(old.demand):
+                yield f"{name} claims less than it did; its goal must hold only {new.demand}"
+            for actions, is_strong in new.fairness.items():
+                if actions not in old.fairness or is_strong > old.fairness[actions]:
+                    kind = "strong" if is_strong else "weak"
+                    yield f"{name} claims less than it did; it now assumes {kind} fairness of {actions}"
+        for name, low in stored.lowest.items():
+            if self.lowest.get(name, low) > low:
+                yield f"the theorem claims less than it did; it no longer covers {name}={low}"
+            if name in self.switches and name not in stored.switches:
+                yield f"the theorem claims less than it did; it no longer covers {name}=2"
+
+
+def premises_of(spec: Spec) -> Premises:
+    return Premises(
+        {eventually.name: liveness_of(eventually) for eventually in spec.liveness},
+        {bound.name: bound.low for bound in spec.bounds},
+        [bound.name for bound in spec.bounds if is_switch(bound)],
+    )
+
+
+def liveness_of(eventually: Eventually) -> Liveness:
+    """Fairness of a group of actions neither implies that of a member nor follows from it, so each is a condition."""
+    conditions: dict[str, bool] = {}
+    for fair in eventually.fairness:
+        names = sorted(action.__name__ for action in fair.actions)
+        if fair.each is True:
+            groups = [f"each step of {name}" for name in names]
+        else:
+            groups = [" or ".join(names) + "".join(f" for each {name}" for name in sorted(fair.each or ()))]
+        conditions |= {group: fair.strong or conditions.get(group, False) for group in groups}
+    return Liveness(DEMANDS[2 if eventually.stays else 0 if eventually.once else 1], conditions)
