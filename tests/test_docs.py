@@ -40,11 +40,20 @@ def test_the_example_holds_and_shows_its_bug(tmp_path: Path, monkeypatch: pytest
 
 @pytest.mark.parametrize(("fairness", "code"), [("strong=True", 0), ("strong=False", 1)])
 def test_the_example_of_the_language_needs_strong_fairness(tmp_path, fairness, code):
-    (example,) = re.findall(
-        r"```python\n(.*?)```", (DOCS / "reference/spec-language.md").read_text(encoding="utf-8"), re.DOTALL
-    )
+    example, _ = examples_of_the_language()
     (tmp_path / "register.py").write_text(example.replace("strong=True", fairness), encoding="utf-8")
-    assert logproof("explore", f"{tmp_path / 'register.py'}:SPEC", "--liveness")[0] == code
+    assert logproof("explore", f"{tmp_path / 'register.py'}:SPEC")[0] == code
+
+
+def examples_of_the_language():
+    return re.findall(r"(?s)```python\n(.*?)```", (DOCS / "reference/spec-language.md").read_text(encoding="utf-8"))
+
+
+@pytest.mark.parametrize(("step", "code"), [("s.high_watermark += 1", 0), ("s.high_watermark = s.end", 1)])
+def test_the_example_of_a_refinement_commits_one_record_at_a_time(tmp_path, step, code):
+    _, example = examples_of_the_language()
+    (tmp_path / "log.py").write_text(example.replace("s.high_watermark += 1", step), encoding="utf-8")
+    assert logproof("explore", f"{tmp_path / 'log.py'}:SPEC", "--set", "size=5")[0] == code
 
 
 @pytest.mark.parametrize("page", PAGES_WITH_DRAWINGS, ids=lambda page: page.stem)

@@ -6,6 +6,7 @@ memory. So a second search follows if the first one has used symmetry, hashes, t
 
 from __future__ import annotations
 
+import gc
 from dataclasses import replace
 from typing import Final
 
@@ -32,7 +33,7 @@ def check_spec(instance: Instance, options: SearchOptions) -> Exploration:
     search, result = run_search(instance, replace(options, properties=(*chosen.safety, *chosen.refinements)))
     if chosen.liveness and is_complete(search, result.verdict):
         if result.symmetric or options.hash_bits or options.spill or options.executor:
-            del search  # frees its states
+            del search
             search, result = search_again(instance, options, result)
         result = with_liveness(search, result, chosen.liveness)
     result = replace(result, properties=chosen.names)
@@ -41,6 +42,9 @@ def check_spec(instance: Instance, options: SearchOptions) -> Exploration:
 
 def search_again(instance: Instance, options: SearchOptions, first: Exploration) -> tuple[Search, Exploration]:
     """Find the states for liveness. The counts stay those of the first search."""
+    if options.on_start is not None:  # what it has got before refers to the first search
+        options.on_start(lambda verdict: replace(first, verdict=verdict))
+    gc.collect()  # frees the states of that search
     plain = SearchOptions(
         properties=(),
         symmetric=False,

@@ -63,7 +63,7 @@ def unfounded_conditions(proof: Proof, included: Mapping[str, Proof]) -> Iterato
         declared = CONDITIONS[sentence].clauses if sentence in CONDITIONS else ()
         if lacking := [clause for clause in clauses_under(sentence, proof) if clause not in declared]:
             yield f'"{sentence}" is no declared assumption of {", ".join(lacking)}'
-        for name in CONDITIONS[sentence].basis.proofs if declared else ():
+        for name in CONDITIONS.get(sentence, Condition(())).basis.proofs:
             if name not in included or included[name].deep_only:
                 yield f'"{sentence}", but `verify` runs no proof {name}'
 
@@ -82,7 +82,8 @@ def unproved_by_part(theorem: Theorem, included: Mapping[str, Proof]) -> Iterato
     lacking = set(theorem.given) - {*proved.given, *proved.state_predicates}
     lacking |= set(theorem.given_steps) - set(proved.step_predicates)
     yield from (f"{one.__name__} is given, but {name} does not prove it" for one in given if one in lacking)
-    whole, part = theorem.instance, proved.instance
+    whole = theorem.instance
+    part = proved.instance
     for field, declared in theorem.part.fields.items():
         if whole.spec.state.fields.get(field) is not declared:
             yield f"the field {field} is not declared as in {name}"

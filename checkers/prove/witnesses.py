@@ -42,7 +42,7 @@ def verdict_on_vacuity(search: Search) -> Verdict:
 
 
 def unseen_by_walks(instance: Instance, names: Iterable[str]) -> set[str]:
-    """Those of some actions and predicates that no walk in plain Python gets to. It skips a step that overflows."""
+    """The given actions and predicates that no walk in plain Python gets to. A walk skips a step that overflows."""
     missing = set(names)
     choices = choices_from_seed(0)
     initial_states = list(instance.initial_states()) if missing else []

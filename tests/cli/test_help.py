@@ -24,7 +24,7 @@ ENGINES = (
     "logproof.systems.audit.settings.audit.audit_settings",
     "logproof.systems.workload.simulated_clients.record",
     "logproof.systems.traces.command.read_files",
-    "logproof.cli.explore.run_search",
+    "logproof.cli.explore.check_spec",
     "logproof.systems.record.command._record",
     "logproof.cli.simulate.group_recipes.play",
     "logproof.cli.simulate.runs.share_seeds",

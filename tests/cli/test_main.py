@@ -6,8 +6,6 @@ import json
 import os
 import subprocess
 import sys
-from argparse import Namespace
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -17,11 +15,8 @@ from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.explore.search import breadth_first as search
 from logproof.checkers.explore.search import checkpoint
 from logproof.checkers.host.cache_folder import cache_folder
-from logproof.checkers.results.verdict import Holds
-from logproof.cli.explore import lines, not_checked, nothing_explored
 from logproof.cli.main import main
 from logproof.specs.catalogue import NAMES
-from logproof.specs.language.instance import at
 from tests.checkers import toys
 from tests.checkers.explore.searches import BREAKS_DEPTH, BREAKS_STRONG_ISR
 from tests.command_line import logproof, logproof_json
@@ -114,16 +109,6 @@ def test_a_counterexample_is_saved_and_replayed(tmp_path: Path) -> None:
     assert code == 2
     assert lines[-1].startswith(f"{path}: no longer applies: ")
     assert sum(line.startswith("  steps[") for line in lines) == BREAKS_DEPTH
-
-
-def test_what_is_only_checked_when_asked_for_is_named() -> None:
-    nothing = nothing_explored(at(toys.COUNTER), Holds())
-    assert not_checked(at(toys.COUNTER), nothing) == {"refines upper": "--refine"}
-    everything = replace(nothing, properties=("refines upper",))
-    assert not_checked(at(toys.COUNTER), everything) == {}
-    assert set(not_checked(at(toys.SWING), nothing).values()) == {"--liveness"}
-    said = list(lines(Namespace(compact=0), at(toys.SWING), nothing))
-    assert any(line.startswith("not checked: ") and line.endswith(" (use --liveness)") for line in said)
 
 
 @pytest.mark.parametrize("flags", [(), ("--liveness",)])

@@ -425,13 +425,9 @@ def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_a_guarantee
         return {check.name for check in select_checks(selection, effort)[0]}
 
     core = names("core")
-    is_wanted = {
-        f"proof-{proof.name}": proof.spec in MAIN_SPECS
-        or any(map(("ASSIGN-1", "ASSIGN-2").__contains__, proof.guarantees))
-        for proof in proofs().values()
-        if not proof.deep_only
-    }
-    assert {name for name in core if name.startswith("proof-")} == set(filter(is_wanted.get, is_wanted))
+    of_core = (one for one in proofs().values() if CORE_GUARANTEES.intersection(one.guarantees) and not one.deep_only)
+    assert {name for name in core if name.startswith("proof-")} == {f"proof-{proof.name}" for proof in of_core}
+    assert {"proof-transactions", "proof-offset_coordinators", "proof-classic_exactly_once"} <= core
     assert core & set(NAMES) == set(MAIN_SPECS)
     assert {f"fuzz-{name}-0" for name in CORE_FUZZERS} <= core
     components = {"brokers", "classic-group", "consumer-group", "group-offsets", "group-member", "assignor-groups"}

@@ -28,7 +28,7 @@ step │ action    │ state
 toys.py:N: s.n < 2 is false, where s.n is 2
 below_two is false after step 2
 
-see whole states: logproof explore tests/checkers/toys.py:COUNTER --set limit=3 --refine --verbose"""
+see whole states: logproof explore tests/checkers/toys.py:COUNTER --set limit=3 --verbose"""
 
 
 def test_the_example_runs() -> None:

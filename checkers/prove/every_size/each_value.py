@@ -32,7 +32,7 @@ def obligations_of(general: ForEachValue, system: System) -> Iterator[Obligation
     value = terms.variable(INT)
     limits = and_(*(fact for fact in system.sizes.facts if bound in fact.symbols))
     for_each = terms.forall(value, terms.define(terms.implies(limits, proved), {bound: Lambda((), value)}))
-    yield Obligation(SAFETY, name, goal, (*system.sizes.facts, for_each), {}, system.in_range)
+    yield Obligation(SAFETY, name, goal, (*system.sizes.facts, for_each), {}, ranges=system.in_range)
 
 
 def influenced_by(bound: Symbol, steps: list[Transition]) -> set[Symbol]:

@@ -21,7 +21,7 @@ from logproof.checkers.prove.translation.system import System, Transition
 
 
 def obligations_towards(part: Part, theorem: Theorem, system: System) -> Iterator[Obligation]:
-    """Those whose goal is not literally true. None has a hypothesis, so none can rest on what it is to justify."""
+    """The obligations that are not literally true. None has a hypothesis, so none rests on what it is to justify."""
     comparison = Comparison(part, system)
     goals: list[tuple[str, Transition | None, dict[str, Term]]] = [(SAFETY, None, comparison.of_given(theorem))]
     if theorem.instance.spec.initial is not part.theorem.instance.spec.initial:

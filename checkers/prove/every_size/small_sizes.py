@@ -54,7 +54,8 @@ class SmallProof:
         for bound in bounds:
             values = instance.bounds[bound.name] + 1, instance.bounds[bound.name] - 1
             changes += ({bound.name: value} for value in values if bound.low <= value <= bound.high)
-        for bounds_there in (instance.bounds | change for change in changes):
+        for change in changes:
+            bounds_there = instance.bounds | change
             key = tuple(bounds_there.values())
             with suppress(SpecError):  # some type is empty at these bounds
                 if key not in self._neighbours and bounds_there != instance.bounds:

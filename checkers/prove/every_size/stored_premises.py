@@ -16,7 +16,10 @@ import msgspec
 from logproof.checkers.prove.translation.shapes import is_switch
 from logproof.specs.language import Eventually, Spec
 
-DEMANDS: Final = "at least once", "again and again", "from some time on"
+ONCE: Final = "at least once"
+RECURS: Final = "again and again"
+STAYS: Final = "from some time on"
+DEMANDS: Final = ONCE, RECURS, STAYS
 """When a goal must hold, the weakest demand first."""
 
 
@@ -70,4 +73,6 @@ def liveness_of(eventually: Eventually) -> Liveness:
         else:
             groups = [" or ".join(names) + "".join(f" for each {name}" for name in sorted(fair.each or ()))]
         conditions |= {group: fair.strong or conditions.get(group, False) for group in groups}
-    return Liveness(DEMANDS[2 if eventually.stays else 0 if eventually.once else 1], conditions)
+    if eventually.stays:
+        return Liveness(STAYS, conditions)
+    return Liveness(ONCE if eventually.once else RECURS, conditions)

@@ -32,6 +32,7 @@ from logproof.checkers.prove.translation.shapes import (
 from logproof.checkers.prove.translation.system import Function, System, Transition, Unknown
 from logproof.checkers.prove.translation.walks import RandomWalk
 from logproof.specs.language import NONE, Record
+from logproof.specs.language.faults import full_container
 from logproof.specs.language.instance import FAULT_ERRORS, BoundAction
 from logproof.specs.language.schema import MAX_SET, scalars_in
 
@@ -120,7 +121,9 @@ class Comparison:
         has_fault = False
         try:
             after = self._fire(action, binding, state)
-        except FAULT_ERRORS:
+        except FAULT_ERRORS as error:
+            if self._system.unlimited and full_container(error) is not None:
+                return None  # the formulas let a container grow where plain Python has no room
             after = None
             has_fault = True
         requirements = list(step.requirements)

@@ -125,6 +125,7 @@ class System:
         self.skipped = skipped
         self.instance = instance
         self.fixed = fixed
+        self.unlimited = unlimited
         self.sizes = Sizes(instance.spec, {name: instance.bounds[name] for name in fixed}, unlimited)
         self.state = Unknown(self.sizes.state)
         self.next_state = Unknown(self.sizes.state)

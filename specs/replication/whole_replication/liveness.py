@@ -1,7 +1,7 @@
 """What must happen in `whole_replication` once the faults have ended. The bounds end them in every behaviour.
 
-Fetches may be lost for ever, but not all of them. A leader may shrink the ISR whenever a follower lags. A behaviour
-that has used up its epochs can change the partition no more, so nothing is promised for it.
+Fetches may be lost and changes of the ISR refused for ever, but not all of them. A leader may shrink the ISR whenever a
+follower lags. A behaviour that has used up its epochs can change the partition no more, so nothing is promised for it.
 
 Source: KIP-497, KIP-841; EventuallyWriteIsAcceptedOrRejected of Vanlightly's published specs in TLA+.
 """
@@ -22,7 +22,7 @@ def is_out_of_epochs(s: State) -> bool:
 
 def was_created_without_isr(s: State) -> bool:
     """Kafka refuses a new partition whose brokers are all fenced, or that has none. The spec allows it."""
-    return s.metadata[0].isr == 0
+    return state.current(s).leader_epoch == NONE and state.current(s).isr == 0
 
 
 def is_stuck(s: State) -> bool:
@@ -55,7 +55,8 @@ def no_write_waits(s: State) -> bool:
     if any(state.leads(s, r) and r != elected for r in range(REPLICAS)):
         return False
     if elected == NONE or count(state.current(s).isr) < MIN_INSYNC_REPLICAS:
-        return is_stuck(s)
+        has_too_few_replicas = REPLICAS - count(state.current(s).unassigned) < MIN_INSYNC_REPLICAS
+        return has_too_few_replicas or is_stuck(s)
     return s.replicas[elected].high_watermark == s.replicas[elected].log_end_offset
 
 
@@ -82,7 +83,6 @@ BROKERS_COME_BACK = Fairness(
 METADATA_IS_READ = Fairness((broker.broker_read_metadata, leader.leader_read_known_metadata), each=True)
 REQUESTS_ARE_HANDLED = Fairness(
     (
-        controller.controller_alter_partition,
         leader.leader_give_up_isr_change,
         leader.leader_advance_high_watermark,
         leader.leader_request_isr_expand,
@@ -91,8 +91,9 @@ REQUESTS_ARE_HANDLED = Fairness(
     ),
     each=True,
 )
-SOME_FETCHES_GET_THROUGH = Fairness(
+SOME_REQUESTS_GET_THROUGH = Fairness(
     (
+        controller.controller_alter_partition,
         leader.leader_handle_fetch,
         leader.leader_answer_parked_fetch,
         follower.follower_take_response,
@@ -106,7 +107,7 @@ SOME_FETCHES_GET_THROUGH = Fairness(
     strong=True,
     each=True,
 )
-FAIRNESS = ELECTIONS, BROKERS_COME_BACK, METADATA_IS_READ, REQUESTS_ARE_HANDLED, SOME_FETCHES_GET_THROUGH
+FAIRNESS = ELECTIONS, BROKERS_COME_BACK, METADATA_IS_READ, REQUESTS_ARE_HANDLED, SOME_REQUESTS_GET_THROUGH
 LIVENESS = (
     Eventually("partition_gets_a_leader", has_leader, FAIRNESS),
     Eventually("writes_are_answered", no_write_waits, FAIRNESS),

@@ -9,8 +9,10 @@ from logproof.checkers.prove.hypotheses import marked_conditions, theorem_of, un
 from logproof.checkers.prove.proof import NegativeControl, ProofResult, join_shares
 from logproof.checkers.reference.assumed import clauses_assuming
 from logproof.checkers.verify.proof_outcome import problem_of
+from logproof.cli.verify_selection import select_checks, select_guarantees
 from logproof.specs.catalogue.guarantees import CLAUSES
 from logproof.specs.catalogue.hypotheses import CONDITIONS
+from logproof.specs.language.instance import Instance
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 
 OFFSETS = proofs()["group_offsets"]
@@ -88,9 +90,10 @@ def classic_without_the_invariant():
     ids=["lacks it", "fixes a bound", "has a condition", "is not run", "does not fail the guarantee"],
 )
 def test_the_other_proof_must_prove_the_hypothesis_in_full(other):
-    assert unfounded(OFFSETS, classic_group_offsets=other) == [
-        "OFF-2.once rests on commits_come_in_turn, which classic_group_offsets does not prove for OFF-2"
-    ]
+    *of_condition, of_code = unfounded(OFFSETS, classic_group_offsets=other)
+    assert of_code == "OFF-2.once rests on commits_come_in_turn, which classic_group_offsets does not prove for OFF-2"
+    ending = "but `verify` runs no proof classic_group_offsets"
+    assert [problem.endswith(ending) for problem in of_condition] == [True] * other.deep_only
 
 
 def test_a_fixed_bound_is_a_hypothesis():
@@ -103,3 +106,37 @@ def test_a_proof_with_an_unfounded_hypothesis_does_not_count():
     proved = ProofResult("holds", obligations=3, paths=0, seconds=0, controls=controls)
     assert problem_of(join_shares(OFFSETS, [proved])) is None
     assert problem_of(join_shares(replace(OFFSETS, unfounded=("why",)), [proved])) == "unknown: why"
+
+
+def test_a_theorem_needs_each_action_of_its_spec_and_each_property_of_its_clauses():
+    theorem = theorem_of(CLASSIC)
+    consequences = tuple(one for one in theorem.consequences if one.__name__ != "one_owner")
+    assert unfounded(with_theorem(CLASSIC, consequences=consequences)) == [
+        "the theorem lacks one_owner, which states GRP-1.owner"
+    ]
+    spec = theorem.instance.spec
+    fewer = replace(spec, actions=spec.actions[1:], liveness=(), declared=(*spec.bounds, *spec.ablations))
+    instance = Instance(fewer, theorem.instance.bounds, theorem.instance.variant)
+    assert unfounded(with_theorem(CLASSIC, instance=instance)) == [
+        f"the theorem lacks {spec.actions[0].__name__} of classic_group_offsets"
+    ]
+
+
+def test_a_guarantee_rests_on_the_parts_and_on_the_proofs_of_the_conditions():
+    of_groups = {"classic_group_offsets", "consumer_group_offsets"}
+    of_end_to_end = {"group_offsets", "replication_refines_log", "replication_messages", *of_groups}
+    assert set(proofs()["end_to_end"].rests_on["END-1"]) == of_end_to_end
+    assert set(proofs()["exactly_once_processing"].rests_on["TXN-4"]) == {"end_to_end", "transactions", *of_end_to_end}
+    assert (set(OFFSETS.rests_on["OFF-2"]), OFFSETS.rests_on["OFF-1"]) == (of_groups, ())
+    assert all("END-1" in proofs()[name].guarantees for name in of_end_to_end)
+
+
+@pytest.mark.parametrize("names", [["END-1"], ["TXN-4"], ["OFF-2"], ["core"], []], ids=str)
+def test_verify_runs_each_proof_on_which_a_selected_one_rests(names):
+    checks, left_out = select_checks(names, "quick")
+    chosen = {name for name in proofs() if f"proof-{name}" in {check.name for check in checks}}
+    beneath = {
+        lower for name in chosen for one in select_guarantees(names) for lower in proofs()[name].rests_on.get(one, ())
+    }
+    assert "classic_group_offsets" in beneath <= chosen
+    assert {check.name for check in checks}.isdisjoint(check.name for check in left_out)

@@ -47,7 +47,7 @@ def test_a_counterexample_is_drawn_saved_and_replayed(tmp_path: Path) -> None:
         (("log_order", "alter_partition", "--max-steps", "3"), "--max-steps needs one spec, not 2"),
         (("log_order", "--max-steps", "0"), "--max-steps 0: must be 1 or more"),
         (("log_order", "--max-steps", "3", "--deep"), "--deep can't be used with --max-steps"),
-        (("log_order", "--max-steps", "3", "--property", "refines x"), "log_order has no invariant or step property"),
+        (("log_order", "--max-steps", "3", "--property", "refines x"), "log_order has no property"),
     ],
 )
 def test_a_wrong_call_says_what_is_right(
@@ -84,14 +84,12 @@ BARE = Spec("twos", "By two.", Counter, lambda s: None, (by_two,), **OTHERS)
 """
 
 
-def test_refinements_and_liveness_are_named_as_not_checked(tmp_path: Path) -> None:
+def test_refinements_and_liveness_are_checked_unless_they_are_left_out(tmp_path: Path) -> None:
     (tmp_path / "skips.py").write_text(SKIPS)
-    code, lines = logproof("prove", f"{tmp_path}/skips.py:SPEC", "--max-steps", 3)
-    assert code == 0
-    assert lines[2:5] == [
-        "checked: is_even",
-        "not checked: refines ones (use logproof explore --refine)",
-        "not checked: evens (use logproof explore --liveness)",
-    ]
-    code, found = logproof_json("prove", f"{tmp_path}/skips.py:BARE", "--max-steps", 3)
+    for spec in "SPEC", "BARE":
+        code, found = logproof_json("prove", f"{tmp_path}/skips.py:{spec}", "--max-steps", 3)
+        assert (code, found["property"]) == (1, "refines ones")
+    code, lines = logproof("prove", f"{tmp_path}/skips.py:SPEC", "--max-steps", 3, "--no-refine")
+    assert (code, lines[2:4]) == (0, ["checked: is_even, evens", "not checked: refines ones"])
+    code, found = logproof_json("prove", f"{tmp_path}/skips.py:BARE", "--max-steps", 3, "--no-refine", "--no-liveness")
     assert (2, "unknown", ["refines ones", "evens"]) == (code, found["verdict"], found["not_checked"])

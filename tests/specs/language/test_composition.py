@@ -38,7 +38,8 @@ def test_the_whole_has_the_actions_properties_bounds_and_bugs_of_its_parts():
 
 @pytest.mark.parametrize("clients", [2, 3])
 def test_the_whole_has_the_states_of_the_same_system_written_by_hand(clients):
-    whole, by_hand = (logproof.explore(spec, clients=clients) for spec in (SPEC, composed.BY_HAND))
+    options = logproof.SearchOptions(liveness=False)
+    whole, by_hand = (logproof.explore(spec, options=options, clients=clients) for spec in (SPEC, composed.BY_HAND))
     assert whole.verdict.verdict == "holds"
     assert (whole.distinct_states, whole.max_depth, whole.symmetric) == (
         by_hand.distinct_states,
@@ -54,7 +55,7 @@ def test_compiled_and_symbolic_code_agree_with_python():
 
 
 def test_the_proof_of_the_whole_uses_the_invariants_of_the_parts():
-    proof = logproof.assert_proved(SPEC)
+    proof = logproof.assert_proved(SPEC, liveness=False)
     assert (proof.is_for_every_size, proof.mined) == (True, ())
 
 

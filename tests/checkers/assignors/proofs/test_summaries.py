@@ -3,7 +3,7 @@
 import pytest
 
 from logproof.checkers.assignors.proofs.any_group import summaries
-from logproof.checkers.assignors.proofs.any_group.proofs import PLANS, PROOFS
+from logproof.checkers.assignors.proofs.any_group.proofs import PLANS, PROOFS, prove_assignors
 from logproof.checkers.assignors.proofs.any_group.subjects import LEMMAS
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.logic.solving import QUICK, Solver
@@ -13,7 +13,6 @@ from logproof.model.group.assignors.assignment import Assignment, Group, Member,
 from logproof.model.group.assignors.java_hash_order import hash_order
 from logproof.model.group.assignors.ownership import generation_of, resolve_claim, resolve_claims
 from logproof.model.group.assignors.racks import Racks
-from logproof.model.group.assignors.sticky import general_target
 from tests.checkers.assignors.proofs.test_any_group import mutant_of
 
 TRUSTED = {one.code: one for plan in PLANS.values() for one in plan.all_trusted}
@@ -21,10 +20,20 @@ TRUSTED = {one.code: one for plan in PLANS.values() for one in plan.all_trusted}
 
 @pytest.mark.parametrize("plan", PLANS.values(), ids=PLANS)
 def test_each_summary_is_proved_or_has_the_fingerprint_of_its_code(plan):
-    summarised = {code for subject in plan.with_lemmas().values() for code in subject.program.summaries}
-    unproved = summarised - LEMMAS.keys() - {one.code for one in plan.all_trusted}
-    assert unproved <= {general_target}  # it may return anything, and its proof says so
+    assert plan.unfounded_summaries() == []
     assert list(summaries.edits_of(plan.all_trusted)) == []
+
+
+def test_a_summary_without_a_lemma_or_a_fingerprint_voids_the_proof():
+    result = prove_assignors(PLANS["range_any_group"]._replace(trusted=()), deep=False)
+    assert (result.verdict, result.detail.partition(":")[0]) == ("unknown", "nothing proves the summary of RackRound")
+
+
+def test_a_lemma_does_not_prove_itself(monkeypatch):
+    program = LEMMAS[resolve_claims].program
+    circular = program._replace(summaries={**program.summaries, resolve_claims: None})
+    monkeypatch.setitem(LEMMAS, resolve_claims, LEMMAS[resolve_claims]._replace(program=circular))
+    assert PLANS["sticky_any_group"].unfounded_summaries() == ["resolve_claims"]
 
 
 @pytest.mark.parametrize(

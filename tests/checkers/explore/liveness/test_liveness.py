@@ -8,7 +8,7 @@ from functools import cache
 import pytest
 
 from logproof.checkers.counterexample.replay import Replayed, replay_violation
-from logproof.checkers.explore.liveness.liveness import SYMMETRY_IS_OFF, LivenessResult, check_liveness
+from logproof.checkers.explore.liveness.liveness import LivenessResult, check_liveness
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.results.verdict import Holds, Unknown, UserError, Violated
 from logproof.specs.language import Eventually, Fairness
@@ -116,8 +116,7 @@ def test_every_lasso_replays_in_plain_python(result: object) -> None:
         assert isinstance(replay_violation(at(spec), verdict), Replayed)
 
 
-def test_symmetry_is_off_with_a_word() -> None:
-    assert work().exploration.notes == (SYMMETRY_IS_OFF,)
+def test_symmetry_is_off() -> None:
     assert not work().exploration.symmetric
 
 

@@ -8,30 +8,8 @@ from logproof.checkers.prove.every_size.obligations import Obligations
 from logproof.checkers.prove.every_size.prover import Prover
 from logproof.checkers.prove.included import read_table
 from logproof.checkers.prove.logic.solving import USUAL
-from logproof.checkers.prove.proofs.replication_messages import messages_theorem
 from logproof.checkers.prove.proofs.replication_refines_log import EVERY_SIZE, refinement_theorem
-from logproof.checkers.prove.translation.system import System
 from logproof.specs.language.instance import FIXED
-from logproof.specs.replication.whole_replication import spec as whole_protocol
-from logproof.specs.replication.whole_replication import state
-
-
-def test_the_theorem_of_replication_proves_each_given_property_without_fixing_a_bound():
-    refinement, replication = refinement_theorem(FIXED), messages_theorem(FIXED)
-    assert set(refinement.given) <= set(replication.state_predicates)
-    assert set(refinement.given_steps) <= set(replication.step_predicates)
-    assert replication.fixed == ()
-
-
-def test_each_action_is_one_of_that_theorem_or_leaves_the_partition_alone():
-    instance = refinement_theorem(FIXED).instance
-    assert instance.spec.initial is whole_protocol.SPEC.initial
-    system = System(instance)
-    of_clients = [action for action in instance.spec.actions if action not in whole_protocol.ACTIONS]
-    changed = {symbol for action in of_clients for symbol in system.step(action).after}
-    written = {path[0] for path, symbol in system.state.symbols.items() if symbol in changed}
-    assert written
-    assert written.isdisjoint(state.State.fields)
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,9 @@ from logproof.checkers.prove.catalogue import find_proofs
 from logproof.checkers.prove.every_size.stored_claims import Claims, StoredClaims, read_claims
 from logproof.checkers.prove.weakening import INCLUDED, claims_file, lost_claims, own_properties
 from logproof.specs.catalogue import find_spec
-from logproof.specs.language import action
+from logproof.specs.end_to_end.transactions import state as transaction_state
+from logproof.specs.language import Fairness, action
+from logproof.specs.language.joint_steps import join, steps_of
 from logproof.specs.log import partition_log
 from logproof.specs.rebalancing.classic_group_offsets import liveness
 from tools import regenerate
@@ -89,6 +91,75 @@ def test_a_composed_spec_has_its_stored_steps():
     assert problems_of(find_spec("end_to_end"), "steps") == []
 
 
+def begins_with_a_position(s):
+    for reader in s.consumers:
+        reader.position = 1
+
+
+def test_the_initial_states_must_stay():
+    spec = replace(partition_log.SPEC, initial=begins_with_a_position)
+    assert problems_of(spec, "steps") == ["the theorem about the initial states claims less than it did"]
+
+
+def test_a_proof_compares_the_steps_only_if_the_code_has_changed(monkeypatch):
+    compared = []
+    monkeypatch.setattr(weakening, "lost_claims", lambda spec, kind: compared.append(kind) or lost_claims(spec, kind))
+    assert (weakening.weakened_claims("partition_log"), compared) == ([], [])
+    monkeypatch.setattr(with_a_stricter_guard, "__name__", "consumer_receive")
+    actions = (with_a_stricter_guard if one is RECEIVE else one for one in partition_log.SPEC.actions)
+    monkeypatch.setattr(partition_log, "SPEC", replace(partition_log.SPEC, actions=tuple(actions)))
+    (loss,) = weakening.weakened_claims("partition_log")
+    assert loss.startswith("the theorem about consumer_receive claims less than it did")
+
+
+def test_the_digest_has_what_a_joint_step_calls_in_another_module(monkeypatch):
+    spec = find_spec("exactly_once_processing")
+    assert weakening.digest_of_claims(spec) == weakening.read_premises(spec).digest
+    monkeypatch.setattr(transaction_state, "is_stable", is_undisturbed)
+    assert weakening.digest_of_claims(spec) != weakening.read_premises(spec).digest
+
+
+def excuses_all_outputs(s):
+    for offset in range(len(s.outputs)):
+        s.outputs[offset] = 1
+
+
+def test_the_digest_has_each_function_of_the_initial_state():
+    spec = find_spec("exactly_once_processing")
+    *of_part, _ = steps_of(spec.initial)
+    edited = replace(spec, initial=join([*of_part, excuses_all_outputs], "initial", is_initial=True))
+    assert weakening.digest_of_claims(edited) != weakening.read_premises(spec).digest
+
+
+def lost_premises(monkeypatch, **changes):
+    spec = find_spec("classic_group_offsets")
+    first, *others = spec.liveness
+    edited = replace(
+        spec, liveness=(replace(first, **{name: change(first) for name, change in changes.items()}), *others)
+    )
+    monkeypatch.setattr(weakening, "find_spec", lambda _: edited)
+    return [loss.split("; ")[1] for loss in weakening.weakened_claims(spec.name)]
+
+
+def test_liveness_assumes_no_further_fairness_and_keeps_its_demand(monkeypatch):
+    fault = next(one for one in find_spec("classic_group_offsets").actions if one.__name__ == "coordinator_fail_over")
+    assert lost_premises(monkeypatch, fairness=lambda old: (*old.fairness, Fairness((fault,)))) == [
+        "it now assumes weak fairness of coordinator_fail_over"
+    ]
+    stronger_ones = lost_premises(
+        monkeypatch, fairness=lambda old: tuple(replace(one, strong=True) for one in old.fairness)
+    )
+    assert "it now assumes strong fairness of each step of member_begin" in stronger_ones
+    assert lost_premises(monkeypatch, once=lambda _: True) == ["its goal must hold only at least once"]
+    assert lost_premises(monkeypatch, fairness=lambda old: old.fairness[:0:-1]) == []
+
+
+def test_a_bound_must_not_begin_later(monkeypatch):
+    monkeypatch.setattr(partition_log.MAX_RECORDS, "low", 2)
+    (loss,) = weakening.weakened_claims("partition_log")
+    assert "it no longer covers max_records=1" in loss
+
+
 def is_undisturbed(s):
     return s.disturbances == 0
 
@@ -156,10 +227,12 @@ def test_the_tool_stores_a_weaker_property_only_on_request(copied_claims, monkey
 def test_the_tool_replaces_a_file_only_if_its_meaning_changes(edited, is_outdated, copied_claims, monkeypatch):
     before = copied_claims()
     edit_log_spec(edited, monkeypatch)
-    assert bool(derived_claims.outdated_specs(["partition_log"])) == is_outdated
+    assert derived_claims.outdated_specs(["partition_log"]) == ["partition_log"]
     assert copied_claims() == before
     assert regenerate.main(["claims", "--only", "partition_log"]) == 0
-    assert (copied_claims() != before) == is_outdated
+    changed = {name for name, content in copied_claims().items() if content != before[name]}
+    assert bool(changed - {"partition_log.premises.json"}) == is_outdated
+    assert derived_claims.outdated_specs(["partition_log"]) == []
 
 
 @pytest.mark.usefixtures("copied_claims")
@@ -172,6 +245,7 @@ def test_lower_bounds_are_a_loss(monkeypatch, capsys):
 @pytest.mark.deep
 def test_the_stored_claims_are_up_to_date():
     assert derived_claims.outdated_specs() == []
+    assert all(derived_claims.is_up_to_date(find_spec(name), kind) for name in INCLUDED for kind in weakening.KINDS)
 
 
 MAY_BE_DROPPED = {

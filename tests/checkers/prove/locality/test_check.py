@@ -90,11 +90,12 @@ def operator_describes_group(s):
     return s.offsets.end > 0
 
 
-def test_a_spec_that_inherits_its_nodes_gets_only_a_note():
+def test_a_spec_that_inherits_its_nodes_is_refused_too():
     included = find_spec("group_offsets")
     derived = replace(included, actions=(*included.actions, operator_describes_group))
-    (note,) = require_locality(derived)
-    assert "operator_describes_group has no node" in note
+    with pytest.raises(SpecError, match=r"(?s)operator_describes_group has no node.*nodes=None"):
+        require_locality(derived)
+    assert require_locality(replace(derived, nodes=None)) == ()
     operator = Node("operator", (operator_describes_group,), state=())
     with pytest.raises(SpecError, match=r"operator_describes_group.* is a step of operator"):
         require_locality(replace(derived, nodes=replace(included.nodes, nodes=(*included.nodes.nodes, operator))))

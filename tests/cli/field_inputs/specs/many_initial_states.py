@@ -21,4 +21,4 @@ def step(s: State) -> bool:
     return True
 
 
-SPEC = Spec(name="many_initial_states", doc="", state=State, initial=initial, actions=(step,))
+SPEC = Spec(name="many_initial_states", doc="", state=State, initial=initial, actions=(step,), invariants=(lambda s: s.x <= 999,))

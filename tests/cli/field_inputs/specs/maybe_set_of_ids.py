@@ -19,4 +19,4 @@ def put(s: State, n: int) -> bool:
     return True
 
 
-SPEC = Spec("maybe_set_of_ids", "d", State, lambda s: None, (put,))
+SPEC = Spec("maybe_set_of_ids", "d", State, lambda s: None, (put,), invariants=(lambda s: s.members != 0,))
