@@ -44,7 +44,7 @@ def test_a_transaction_need_not_end_if_the_bound_leaves_no_room_for_its_marker()
     ("name", "bounds"),
     [
         ("whole_replication", {"slow_restarts": 1}),
-        ("whole_replication", {"min_insync_replicas": 2}),
+        ("whole_replication", {"min_insync_replicas": 2, "max_reassignments": 0}),
         ("whole_replication", {"rare_choices": 1}),
         ("classic_group_offsets", {"max_commits": 2}),
         ("consumer_group_offsets", {"max_commits": 2, "delays": 0}),
