@@ -125,6 +125,7 @@ class System:
         self.skipped = skipped
         self.instance = instance
         self.fixed = fixed
+        self.unlimited = unlimited
         self.sizes = Sizes(instance.spec, {name: instance.bounds[name] for name in fixed}, unlimited)
         self.state = Unknown(self.sizes.state)
         self.next_state = Unknown(self.sizes.state)
@@ -184,7 +185,10 @@ class System:
 
     @cached_property
     def initial(self) -> Transition:
-        return self._run(self.instance.spec.initial, is_initial=True)
+        return self.initial_by(self.instance.spec.initial)
+
+    def initial_by(self, function: Function) -> Transition:
+        return self._run(function, is_initial=True)
 
     def step(self, action: Function) -> Transition:
         if action not in self._steps:

@@ -1,7 +1,7 @@
 """What must happen in `whole_replication` once the faults have ended. The bounds end them in every behaviour.
 
-Fetches may be lost for ever, but not all of them. A leader may shrink the ISR whenever a follower lags. A behaviour
-that has used up its epochs can change the partition no more, so nothing is promised for it.
+Fetches may be lost and changes of the ISR refused for ever, but not all of them. A leader may shrink the ISR whenever a
+follower lags. A behaviour that has used up its epochs can change the partition no more, so nothing is promised for it.
 
 Source: KIP-497, KIP-841; EventuallyWriteIsAcceptedOrRejected of Vanlightly's published specs in TLA+.
 """
@@ -20,13 +20,28 @@ def is_out_of_epochs(s: State) -> bool:
     return not controller.can_change_partition(s, state.current(s).leader_epoch + (1 if lacks_leader else 0))
 
 
+def was_created_without_isr(s: State) -> bool:
+    """Kafka refuses a new partition whose brokers are all fenced, or that has none. The spec allows it."""
+    return state.current(s).leader_epoch == NONE and state.current(s).isr == 0
+
+
+def is_stuck(s: State) -> bool:
+    """Whether the partition can't recover for a reason that only the spec has."""
+    return is_out_of_epochs(s) or was_created_without_isr(s)
+
+
+def is_broker_down(s: State) -> bool:
+    """A broker that waits for its registration may stay down, since fencing is a fault here, and need not happen."""
+    return any(registration.stage == state.REQUEST for registration in s.registrations)
+
+
 def has_leader(s: State) -> bool:
     """REP-8.leader: the partition has a leader, which knows that it leads.
 
     Harm: The partition never gets a leader again, although a replica that could lead is back.
     """
     elected = state.current(s).leader
-    return is_out_of_epochs(s) if elected == NONE else state.leads(s, elected)
+    return is_broker_down(s) or (is_stuck(s) if elected == NONE else state.leads(s, elected))
 
 
 def no_write_waits(s: State) -> bool:
@@ -35,10 +50,13 @@ def no_write_waits(s: State) -> bool:
     Harm: A producer waits for ever for the response to a write, although all faults have ended.
     """
     elected = state.current(s).leader
+    if is_broker_down(s):
+        return True
     if any(state.leads(s, r) and r != elected for r in range(REPLICAS)):
         return False
     if elected == NONE or count(state.current(s).isr) < MIN_INSYNC_REPLICAS:
-        return is_out_of_epochs(s)
+        has_too_few_replicas = REPLICAS - count(state.current(s).unassigned) < MIN_INSYNC_REPLICAS
+        return has_too_few_replicas or is_stuck(s)
     return s.replicas[elected].high_watermark == s.replicas[elected].log_end_offset
 
 
@@ -48,7 +66,8 @@ def isr_is_full(s: State) -> bool:
     Harm: A replica stays outside of the ISR for ever, although all faults have ended.
     """
     partition = state.current(s)
-    return is_out_of_epochs(s) or all(contains(partition.isr | partition.unassigned, r) for r in range(REPLICAS))
+    is_full = all(contains(partition.isr | partition.unassigned, r) for r in range(REPLICAS))
+    return is_full or is_stuck(s) or is_broker_down(s)
 
 
 ELECTIONS = Fairness((controller.controller_elect_leader, controller.controller_elect_uncleanly))
@@ -64,7 +83,6 @@ BROKERS_COME_BACK = Fairness(
 METADATA_IS_READ = Fairness((broker.broker_read_metadata, leader.leader_read_known_metadata), each=True)
 REQUESTS_ARE_HANDLED = Fairness(
     (
-        controller.controller_alter_partition,
         leader.leader_give_up_isr_change,
         leader.leader_advance_high_watermark,
         leader.leader_request_isr_expand,
@@ -73,8 +91,9 @@ REQUESTS_ARE_HANDLED = Fairness(
     ),
     each=True,
 )
-SOME_FETCHES_GET_THROUGH = Fairness(
+SOME_REQUESTS_GET_THROUGH = Fairness(
     (
+        controller.controller_alter_partition,
         leader.leader_handle_fetch,
         leader.leader_answer_parked_fetch,
         follower.follower_take_response,
@@ -88,7 +107,7 @@ SOME_FETCHES_GET_THROUGH = Fairness(
     strong=True,
     each=True,
 )
-FAIRNESS = ELECTIONS, BROKERS_COME_BACK, METADATA_IS_READ, REQUESTS_ARE_HANDLED, SOME_FETCHES_GET_THROUGH
+FAIRNESS = ELECTIONS, BROKERS_COME_BACK, METADATA_IS_READ, REQUESTS_ARE_HANDLED, SOME_REQUESTS_GET_THROUGH
 LIVENESS = (
     Eventually("partition_gets_a_leader", has_leader, FAIRNESS),
     Eventually("writes_are_answered", no_write_waits, FAIRNESS),
