@@ -15,6 +15,7 @@ from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.history.groups import GroupHistory
 from logproof.checkers.simulator.history.log_tracker import LogTracker
 from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.history.removals import Removals
 from logproof.checkers.simulator.network.links import Links
 from logproof.checkers.simulator.network.scheduler import Scheduler
 from logproof.checkers.simulator.rare_states import RareStates
@@ -71,6 +72,7 @@ class Run:
         self.events = self.scheduler.events
         has_transactions = isinstance(description, System) and description.cluster.transactions is not None
         self.log_tracker = LogTracker(has_transactions=has_transactions)
+        self.removals = Removals(self.log_tracker, lambda: (len(self.deployment.seen), self.now))
         self.rare_states = RareStates()
         self.group_histories: dict[str, GroupHistory] = {}
         """What the members of each group have seen, if a check records that."""

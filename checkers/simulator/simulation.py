@@ -46,14 +46,7 @@ UNCHECKED_NUMBERS_MAX: Final = 4000
 
 
 class Simulation:
-    """A scenario and a seed. The same two give the same run, byte for byte.
-
-    A run has two phases. Under faults, the scenario's checks watch each event for harm. Then `heal` ends the faults,
-    the system must converge, and the histories of the clients are checked. The verdict is "holds" only after both
-    phases, since a record that is lost shows only when a healthy system fails to deliver it.
-
-    `run` does all of that. To steer a run, call `run_for`, `run_until` and `apply`, and then `heal`.
-    """
+    """A scenario and a seed. The same two give the same run, byte for byte. `judged_run` has the class for users."""
 
     def __init__(self, scenario: Scenario, seed: int = 0) -> None:
         """Begin at time 0, when no partition has a leader. Raises ValueError if the system contradicts itself."""
@@ -440,14 +433,14 @@ class Simulation:
         After `heal`, another consumer reads all that producers have written.
         """
         run = self.state
+        keys = run.log_tracker.keys
         if run.deployment.processors:
-            return Recorder(
-                (*transaction_entries(run.deployment, run.log_tracker, run.log_tracker.keys), *run.notes.entries)
-            )
+            return Recorder((*transaction_entries(run, keys), *run.notes.entries))
         seen = list(run.deployment.seen)
         if run.is_healed:
             seen.extend(read_all(run.deployment, run.log_tracker, self.now))
-        return Recorder((*client_entries(seen, run.log_tracker.keys), *run.notes.entries))
+        entries = client_entries(seen, keys, resets=run.log_tracker.resets)
+        return Recorder((*entries, *run.removals.entries(keys), *run.notes.entries))
 
     def group_history(self, group_id: str = "g") -> History:
         """The polls, commits, fetches of offsets and assignments of a group's members, for `logproof.check_history`.

@@ -11,6 +11,7 @@ Left out: polls that return nothing.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from logproof.checkers.history.events.history import Json
@@ -23,6 +24,8 @@ from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.deployment import Deployment
 
 Seen = Sent | Delivered | Polled
+Resets = Mapping[int, Sequence[tuple[int, int]]]
+"""As in `LogTracker.resets`."""
 NEXT_READER = 1 << 30
 """Added to a consumer's process number once per partition. Its requests overlap, so each partition needs a process."""
 NEXT_PROCESS = 1000
@@ -67,6 +70,25 @@ class Operation:
         return Event(type_, self.process, "send", value, ", ".join(dict.fromkeys(self.errors)) or None)
 
 
+class Jumps:
+    """Counts how often auto.offset.reset=latest has moved a consumer ahead, after the log had lost its position."""
+
+    def __init__(self, resets: Resets) -> None:
+        self._resets = resets
+        self._positions: dict[tuple[int, int], int] = {}
+        self._counts = Counter[tuple[int, int]]()
+
+    def count(self, poll: Polled) -> int:
+        """The jumps of a consumer in a partition up to this poll, which follows those of the earlier calls."""
+        reader = poll.client, poll.partition
+        if poll.records and (resets := self._resets.get(poll.partition)):
+            first = poll.records[0].offset
+            position = self._positions.get(reader, first)
+            self._counts[reader] += any(client == poll.client and position < to <= first for client, to in resets)
+            self._positions[reader] = poll.records[-1].offset + 1
+        return self._counts[reader]
+
+
 def partitions_by_ticket(seen: Sequence[Seen], others: Iterable[Records]) -> dict[int, int]:
     """The partition of each record that somebody has polled, or whose producer has got an outcome."""
     polls = (*others, *(Records(item.partition, item.records) for item in seen if isinstance(item, Polled)))
@@ -77,17 +99,23 @@ def partitions_by_ticket(seen: Sequence[Seen], others: Iterable[Records]) -> dic
 
 
 def client_entries(
-    seen: Sequence[Seen], keys: Mapping[int, str], *, is_durable: bool = True, others: Iterable[Records] = ()
+    seen: Sequence[Seen],
+    keys: Mapping[int, str],
+    *,
+    is_durable: bool = True,
+    others: Iterable[Records] = (),
+    resets: Resets | None = None,
 ) -> Iterator[Entry]:
     """The events of the partitions that have `keys`.
 
     A poll is seen only when it ends. Its invocation is placed back at the point where its request was sent.
 
     Without `is_durable`, no acknowledgement is trusted. A record is left out if nobody knows its partition. `others`
-    are records that other applications have got.
+    are records that other applications have got. A consumer goes on as another process after one of its `resets`.
     """
     processes: dict[int, int] = {}
     operations: dict[int, Operation] = {}
+    jumps = Jumps(resets or {})
     homes = partitions_by_ticket(seen, others)
     default_home = 0 if len(keys) == 1 else -1  # among several partitions, nobody knows which one a record was for
     for position, item in enumerate(seen):
@@ -95,7 +123,7 @@ def client_entries(
         if isinstance(item, Polled):
             if item.partition not in keys:
                 continue
-            process += NEXT_READER * item.partition + NEXT_PROCESS * item.seeks
+            process += NEXT_READER * item.partition + NEXT_PROCESS * (item.seeks + jumps.count(item))
             records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
             request_place = item.seen_before - 0.5  # before the first item that was seen after the request
             yield request_place, item.since_ms, Event("invoke", process, "poll", [["poll"]])

@@ -14,13 +14,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection
-from dataclasses import replace
-from typing import Any
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.simulator.history.log_tracker import LogTracker
-from logproof.checkers.simulator.history.recorder import Entry, Recorder
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.history.removals import compaction, removal
 from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
@@ -46,16 +45,19 @@ COORDINATOR = -1
 
 
 class GroupHistory(GroupObserver):
-    """Records what happens to the consumers of a group. Records and offsets count where a partition keeps them all."""
+    """Records what happens to the consumers of a group. Records and offsets count in the `exact` partitions."""
 
     def __init__(self, log_tracker: LogTracker, settings: Settings, clock: Callable[[], int]) -> None:
         self.keys = log_tracker.keys
+        self.topics = log_tracker.topics
         self.exact = log_tracker.exact
-        """The partitions that must keep all records."""
         self.settings = settings
         self.clock = clock
         log_tracker.on_commit.append(self.produce)
+        log_tracker.on_expiry.append(self.note_removal)
         self.recorder = Recorder()
+        self.produced = set[int]()
+        """The partitions that have records in the history."""
         self.processed: list[tuple[int, ConsumedRecord]] = []
         """All records that applications have processed, with their partitions."""
         self.unrecorded_sends: list[tuple[int, int]] = []
@@ -88,9 +90,18 @@ class GroupHistory(GroupObserver):
     def produce(self, partition: Partition, batch: EncodedBatch) -> None:
         """Records are written down before anybody reads them."""
         if partition.id in self.exact and partition.state.topic.name in self.settings.topics:
+            if partition.state.topic.is_compacted and partition.id not in self.produced:
+                self.add(compaction(self.keys[partition.id]))
+            self.produced.add(partition.id)
             self.unrecorded_sends += (
                 (partition.id, offset) for offset in range(batch.header.base_offset, batch.header.next_offset)
             )
+
+    def note_removal(self, partition: int, offset: int) -> None:
+        """The group need not get the records before an offset any more."""
+        if partition in self.exact and self.topics[partition].name in self.settings.topics:
+            self.write_records()
+            self.add(removal(self.keys[partition], offset))
 
     def write_records(self) -> None:
         """Write down the records that were produced since the last time."""
@@ -241,29 +252,3 @@ class GroupHistory(GroupObserver):
     def recorded_offset(self, partition: int, offset: int) -> int | None:
         """A fetched offset as the history has it."""
         return self.offsets_after_removal.get(partition) if offset == NO_OFFSET else offset
-
-    def without_records_of(self, partitions: Collection[int]) -> Recorder:
-        """The history as if some partitions had never had to keep their records."""
-        if not partitions:
-            return self.recorder
-        names = {self.keys[partition] for partition in partitions}
-        left_out: set[object] = {number for number, (_, read) in enumerate(self.processes, 1) if read in partitions}
-        entries = list[Entry]()
-        for position, now, event in self.recorder.entries:
-            kept = without_keys(event, names)
-            if event.type == "invoke" and not kept.value and event.process != PRODUCER:
-                left_out.add(event.process)
-            if event.process not in left_out and (kept.value or event.process != PRODUCER):
-                entries.append((position, now, kept))
-        return Recorder(entries)
-
-
-def without_keys(event: Event, keys: Collection[str]) -> Event:
-    """A send, a commit or a fetch of offsets without some partitions. Other events stay as they are."""
-    value: Any = event.value
-    if event.function == "send":
-        return replace(event, value=[send for send in value if send[1] not in keys])
-    if event.function not in ("commit", "fetch"):
-        return event
-    kept = [key for key in value if key not in keys]
-    return replace(event, value={key: value[key] for key in kept} if isinstance(value, dict) else kept)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
+from itertools import takewhile
 
 from logproof.checkers.results.excuses import Named, broken_if
 from logproof.checkers.results.violation import NOWHERE, Place
@@ -71,9 +72,9 @@ class LogTracker(Observer):
         """The partitions that producers write to, with their names in histories, such as t-0."""
         self.creations = Counter[str]()
         self.exact = set[int]()
-        """The partitions that must keep all records."""
+        """The partitions that allow no unclean election, so that an offset has the same record for ever."""
         self.trimmed = set[int]()
-        """The partitions that had to keep all records, until an operator has deleted some."""
+        """The partitions without retention or compaction, of which an operator has deleted records."""
         self.unclean = set[int]()
         """The partitions that had an unclean election."""
         self.deleted = set[int]()
@@ -90,6 +91,8 @@ class LogTracker(Observer):
         """Up to where each partition is committed."""
         self.expired = Counter[int]()
         """Up to where retention or an operator may have emptied each partition."""
+        self.on_expiry: list[Callable[[int, int], None]] = []
+        """Each gets a partition and its new value in `expired`."""
         self.resets = defaultdict[int, list[tuple[int, int]]](list)
         """For each partition, the clients that have asked where it ends, each with the response. See `Resets`."""
         self.on_commit: list[Callable[[Partition, EncodedBatch], None]] = []
@@ -114,7 +117,7 @@ class LogTracker(Observer):
             self.keys[number] = str(place)
             self.topics[number] = topic
             self.committed[number] = []
-            if not topic.removes_records and not topic.unclean_leader_election_enable:
+            if not topic.unclean_leader_election_enable:
                 self.exact.add(number)
 
     def broken_in(self, *partitions: int) -> frozenset[Named]:
@@ -168,18 +171,23 @@ class LogTracker(Observer):
             replica = self.partitions[part.partition].replicas.get(broker)
             if replica is not None and replica.leads and part.offset <= replica.high_watermark:
                 offset = replica.high_watermark if part.offset == LATEST else part.offset
-                self.expired[part.partition] = max(self.expired[part.partition], offset)
+                self.expire(part.partition, offset)
                 if offset > 0 and part.partition in self.topics and not self.topics[part.partition].removes_records:
                     self.trimmed.add(part.partition)
-                    self.exact.discard(part.partition)
 
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
         """Note which batches were old enough, whatever the broker has removed."""
         retention_ms = replica.state.topic.retention_ms
-        for batch in before:
-            if retention_ms is None or now - batch.header.max_timestamp <= retention_ms:
-                break
-            self.expired[replica.partition] = max(self.expired[replica.partition], batch.header.next_offset)
+        if retention_ms is not None:
+            old = takewhile(lambda batch: now - batch.header.max_timestamp > retention_ms, before)
+            self.expire(replica.partition, max((batch.header.next_offset for batch in old), default=0))
+
+    def expire(self, partition: int, offset: int) -> None:
+        """From now on, the records before an offset may be gone."""
+        if offset > self.expired[partition]:
+            self.expired[partition] = offset
+            for listener in self.on_expiry:
+                listener(partition, offset)
 
     def records(self, partition: int) -> list[ConsumedRecord]:
         """All records that were committed."""

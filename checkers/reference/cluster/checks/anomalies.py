@@ -143,11 +143,3 @@ def place_of(key: str, group: str | None) -> Place:
     """The place of a partition's name, such as t-0."""
     topic, _, index = key.rpartition("-")
     return Place(topic or None, int(index) if topic else None, group)
-
-
-def history_with_deleted_records(history: str) -> NotExamined:
-    """Says in the verdict that a history was left out, since its last reader can't get all records."""
-    rule = "the run itself has asked for the deletion"
-    return NotExamined(
-        history, "the operator has deleted some of its records", rule, "one that only this history shows"
-    )

@@ -32,7 +32,6 @@ from logproof.checkers.reference.clients.partitioning_rules import EQUAL_KEYS_SH
 from logproof.checkers.reference.cluster.checks.anomalies import (
     Context,
     find_recorded_anomalies,
-    history_with_deleted_records,
 )
 from logproof.checkers.reference.cluster.history_rules import OF_CLIENTS
 from logproof.checkers.reference.log.rules import LOG_IS_LINEARIZABLE
@@ -137,18 +136,14 @@ class Clients(Check):
     def is_unclean(self) -> bool:
         """Whether a topic of the history has had an unclean election."""
         log_tracker = self.run.log_tracker
-        return any(
-            number in log_tracker.unclean and not log_tracker.removes_records(number) for number in log_tracker.topics
-        )
+        return not log_tracker.unclean.isdisjoint(log_tracker.topics)
 
     def recorders(self) -> Iterator[Recorder]:
-        """The history of the topics that remove no records. An extra reader reads what consumers may not have read."""
+        """The history of the topics. An extra reader reads what consumers may not have read."""
         system = self.run.deployment
         log_tracker = self.run.log_tracker
         keys = {
-            partition: key
-            for partition, key in log_tracker.keys.items()
-            if not log_tracker.removes_records(partition) and not is_written_again(self.run, partition)
+            partition: key for partition, key in log_tracker.keys.items() if not is_written_again(self.run, partition)
         }
         read_topics = {
             name
@@ -160,7 +155,8 @@ class Clients(Check):
         unread = [partition for partition in keys if partition in log_tracker.deleted or not is_read]
         seen = [*system.seen, *read_all(system, log_tracker, self.run.now, unread)]
         is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
-        yield Recorder(client_entries(seen, keys, is_durable=is_durable) if keys else ())
+        entries = client_entries(seen, keys, is_durable=is_durable, resets=log_tracker.resets) if keys else ()
+        yield Recorder((*entries, *self.run.removals.entries(keys)))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         run = self.run
@@ -192,7 +188,7 @@ class Writes(Check):
     def applies_to(cls, run: Run) -> bool:
         if not run.has_cluster or run.system.producers or run.system.consumers:
             return False
-        return [(topic.partitions, topic.removes_records) for topic in run.system.cluster.topics] == [(1, False)]
+        return [topic.partitions for topic in run.system.cluster.topics] == [1]
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """A producer has sent a record."""
@@ -211,13 +207,13 @@ class Writes(Check):
         """The history, at the end of which a consumer reads from the leader. An unclean election voids it."""
         partition = self.run.cluster.partitions[0]
         log_tracker = self.run.log_tracker
-        if partition.id in log_tracker.trimmed:
-            return
         if partition.state.leader is not None and not LOG_IS_LINEARIZABLE.is_excused(
             log_tracker.broken_in(partition.id)
         ):
             leader = partition.replicas[partition.state.leader]
             recorder = Recorder(self.recorder.entries)
+            for *_, event in self.run.removals.entries({partition.id: log_tracker.keys[0]}):
+                recorder.add(event, 0)
             read = [
                 [record.offset, int(record.value or b"")]
                 for record in records_of(leader.log.read(0, ALL, leader.high_watermark))
@@ -229,8 +225,6 @@ class Writes(Check):
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         if not is_drained:
             return
-        if self.run.cluster.partitions[0].id in self.run.log_tracker.trimmed:
-            self.run.gaps.append(history_with_deleted_records("the history of single writes"))
         for recorder in self.recorders():
             yield from find_recorded_anomalies(recorder, HistorySettings(), gaps=self.run.gaps)
 

@@ -345,7 +345,7 @@ class Groups(Check):
         """The history of each group."""
         for rules in self.groups.values():
             rules.history.write_records()
-            yield rules.history.without_records_of(self.run.log_tracker.trimmed)
+            yield rules.history.recorder
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         for (name, rules), recorder in zip(self.groups.items(), self.recorders(), strict=True):
@@ -360,6 +360,7 @@ class Groups(Check):
                 if (
                     is_drained
                     and "send" in done
+                    and any(map(self.run.log_tracker.required_records, history.produced))
                     and GROUPS_POLL_EVERY_RECORD.fails_if("poll" not in done, rules.broken_in(""))
                 ):
                     yield GROUPS_POLL_EVERY_RECORD.violated("no member has polled anything", Place(group=name))

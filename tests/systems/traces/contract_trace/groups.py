@@ -166,7 +166,8 @@ class GroupSteps(GroupObserver):
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         """The application has processed the records of its last poll."""
         for partition, processed in self._polled.get(consumer.client, ()):
-            if self._reads_everything and partition in self._steps.run.log_tracker.exact:
+            log_tracker = self._steps.run.log_tracker
+            if self._reads_everything and partition in log_tracker.exact and not log_tracker.removes_records(partition):
                 for record in processed:
                     self._log("process", partition=self._name_of(partition), offset=record.offset)
         self._polled[consumer.client] = records
