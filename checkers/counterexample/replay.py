@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import cast
+from typing import NoReturn, cast
 
 from logproof.checkers.counterexample.fairness import Promise, promises_of, unmet_fairness
 from logproof.checkers.counterexample.faults import FAULT_ERRORS, fault_of, message_of
@@ -22,6 +22,8 @@ from logproof.specs.language import Eventually, Predicate, Record, Refinement, S
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.properties import DEADLOCK, FAULTS, Property, name_of, properties
 
+ASK_FOR_CLASS = "to expect that, test whether the result is a logproof.Replayed or a logproof.Stale"
+
 
 @dataclass(frozen=True, slots=True)
 class Replayed:
@@ -30,6 +32,10 @@ class Replayed:
     instance: Instance
     violated: Violated
 
+    def __bool__(self) -> NoReturn:
+        """No replay shows that a spec holds, so `assert replay(path)` must fail, and so must `assert not`."""
+        raise AssertionError(f"the counterexample still violates {self.violated.broken}; {ASK_FOR_CLASS}")
+
 
 @dataclass(frozen=True, slots=True)
 class Stale:
@@ -37,6 +43,9 @@ class Stale:
 
     step: int
     reason: str
+
+    def __bool__(self) -> NoReturn:
+        raise AssertionError(f"no verdict: the counterexample no longer applies: {self}; {ASK_FOR_CLASS}")
 
     def __str__(self) -> str:
         return f"step {self.step}: {self.reason}" if self.step else f"initial state: {self.reason}"
@@ -56,10 +65,12 @@ def replay(counterexample: Counterexample) -> Replay:
 def replay_violation(instance: Instance, violated: Violated) -> Replay:
     """Replay a verdict of an engine. Raises UserError if the spec lacks one of its actions or properties."""
     try:
-        stale = _replay_steps(instance, violated.trace) or _check_violation(instance, violated)
+        stale = _replay_steps(instance, violated.trace)
+        if stale is None:
+            stale = _check_violation(instance, violated)
     except SpecError as error:
         raise UserError(str(error)) from error
-    return stale or Replayed(instance, violated)
+    return Replayed(instance, violated) if stale is None else stale
 
 
 # ----------------------------------------------------------------------------------------------------------- the steps
@@ -156,9 +167,9 @@ def _check_property_fault(instance: Instance, broken: str, trace: Trace) -> Stal
                 if number == trace.depth and fault_of(error) == broken:
                     return None
                 reason = f"{name_of(predicate)} meets {fault_of(error)} here: {message_of(error)}"
-                other_fault = other_fault or Stale(number, reason)
+                other_fault = Stale(number, reason) if other_fault is None else other_fault
                 break
-    return other_fault or Stale(trace.depth, f"no property meets {broken}")
+    return Stale(trace.depth, f"no property meets {broken}") if other_fault is None else other_fault
 
 
 def _check_deadlock(instance: Instance, trace: Trace) -> Stale | None:

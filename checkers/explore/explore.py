@@ -98,7 +98,8 @@ def search_with(properties: Properties, choice: Choice, options: SearchOptions) 
     if options.on_start is not None:
         options.on_start(exploration_so_far)
     try:
-        verdict = initial_refinement(properties) or conclude(search, (sharded or search).run())
+        initial = initial_refinement(properties)
+        verdict = conclude(search, (sharded or search).run()) if initial is None else initial
     except IdsToldApart:
         if checkpoint is not None:
             checkpoint.discard()

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Literal
 
 from logproof.checkers.results.notebook import html_table
+from logproof.checkers.results.truth import TrueIfHolds
 from logproof.checkers.results.verdict import Verdict, Violated
 
 HashBits = Literal[0, 64, 128]
@@ -55,7 +56,7 @@ class SearchOptions:
 
 
 @dataclass(frozen=True, slots=True)
-class Exploration:
+class Exploration(TrueIfHolds):
     """The result of a search. A depth is the number of steps from an initial state."""
 
     verdict: Verdict

@@ -22,11 +22,12 @@ from logproof.checkers.history.models.model_choice import (
     NO_MODEL,
 )
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
+from logproof.checkers.results.truth import TrueIfHolds, true_if_holds
 from logproof.checkers.results.verdict import VerdictName
 
 
 @dataclass(frozen=True, slots=True)
-class CheckResult:
+class CheckResult(TrueIfHolds):
     """The result of checking a history. `anomalies` has all that were found; `allowed` maps some of them to the reason.
 
     `linearizability` is the result for `model`, the first model of the history, and `others` has the results for the
@@ -94,6 +95,7 @@ class CheckResult:
         return tuple(name for name in self.anomalies if name not in self.allowed)
 
     @property
+    @true_if_holds
     def verdict(self) -> VerdictName:
         """Violated if anything is violated; otherwise unknown unless all that can matter was examined."""
         is_violated = (

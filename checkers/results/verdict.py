@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, NoReturn
 
 from logproof.checkers.results.notebook import html_table
 from logproof.checkers.results.quantity import quantity
@@ -98,6 +98,10 @@ class Violated:
     detail: str = ""
     verdict: Literal["violated"] = "violated"
 
+    def __bool__(self) -> NoReturn:
+        """`assert verdict` must fail. With False, `if violated:` would take a violation for None."""
+        raise AssertionError(f"{self.broken} is violated after {quantity(self.trace.depth, 'step')}")
+
     def _repr_html_(self) -> str:
         """The counterexample as a table, for a notebook."""
         return (
@@ -112,6 +116,9 @@ class Unknown:
 
     reason: str
     verdict: Literal["unknown"] = "unknown"
+
+    def __bool__(self) -> NoReturn:
+        raise AssertionError(f"no verdict: {self.reason}")
 
 
 Verdict = Holds | Violated | Unknown

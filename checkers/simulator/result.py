@@ -8,6 +8,7 @@ from typing import Final
 
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
+from logproof.checkers.results.truth import TrueIfHolds, true_if_holds
 from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.plan import Plan
@@ -21,7 +22,7 @@ IDLE: Final = "no broker has heard of a leader yet, or nothing was committed"
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class Result(TrueIfHolds):
     """The sum of some runs.
 
     Its size does not grow with the number of runs. Of several violations, a sum has the first.
@@ -99,6 +100,7 @@ class Result:
         return stops + narrowings
 
     @property
+    @true_if_holds
     def verdict(self) -> VerdictName:
         """Holds, violated or unknown."""
         return Conclusion(self.scope, is_violated=self.violation is not None).verdict

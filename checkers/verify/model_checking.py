@@ -238,7 +238,8 @@ def replay_variant(expected: ExpectedViolation) -> CheckOutcome:
 
 def verdict_on(expected: ExpectedViolation) -> Verdict:
     """The stored counterexample of a variant, or else the verdict of a search."""
-    return stored_violation(expected) or search_violation(expected).verdict
+    stored = stored_violation(expected)
+    return search_violation(expected).verdict if stored is None else stored
 
 
 def describe_bounds(instance: Instance) -> str:

@@ -41,7 +41,8 @@ def initial_refinement(properties: Properties) -> Violated | Unknown | None:
         if refinement.name in properties.refinements:
             result = check_compiled(instance, index) if has_many_states else check_in_python(instance, refinement)
             if result is not None:
-                return lack_of_room(instance, refinement, result.trace) or result
+                lack = lack_of_room(instance, refinement, result.trace)
+                return result if lack is None else lack
     return None
 
 

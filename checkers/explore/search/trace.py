@@ -169,10 +169,10 @@ def fault_violation(instance: Instance, trace: Trace, checked: tuple[str, ...] |
     for verdict in faults_after(instance, trace, invariants):
         if isinstance(verdict, Violated):
             return verdict
-        unknown = unknown or verdict
+        unknown = verdict if unknown is None else unknown
     if unknown is not None:
         return unknown
-    if mapping_verdict := mapping_violation(instance, trace):
+    if (mapping_verdict := mapping_violation(instance, trace)) is not None:
         return mapping_verdict
     for step_property in instance.spec.step_properties:
         for step, after in instance.steps(before):

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.labels import format_value
+from logproof.checkers.results.truth import TrueIfHolds
 from logproof.checkers.results.verdict import VerdictName
 
 REASONS_MAX = 5
@@ -47,7 +48,7 @@ class NotLinearizable:
 
 
 @dataclass(frozen=True, slots=True)
-class Linearizability:
+class Linearizability(TrueIfHolds):
     """The result for a history and a model."""
 
     verdict: VerdictName
