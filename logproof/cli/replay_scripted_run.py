@@ -9,7 +9,7 @@ from shlex import quote
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.results.printable import printable
-from logproof.checkers.results.verdict import UserError
+from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.search.story import describe_violation
 from logproof.checkers.simulator.saved.scripted_run import read_scripted_run
 from logproof.checkers.simulator.story.text import story_lines
@@ -21,18 +21,19 @@ from logproof.reports.run_story import story_as_json
 
 
 def replay_scripted_run(node: Node, arguments: Namespace) -> int:
-    """Returns 1 if the events violate a guarantee, and otherwise 0. The assertions of the test are not in the file."""
+    """Returns 1 if the events violate a guarantee, and otherwise 2: the test's assertions are not in the file."""
     for option in ("itf", "evidence", "pdb", "save"):
         if getattr(arguments, option):
             raise UserError(f"--{option}: {arguments.file} is the run of a test, which takes only --html and --svg")
     saved = read_scripted_run(node)
     run = tell_whole_run(saved.plan, saved.calls)
     violation = run.violation
+    verdict: VerdictName = "unknown" if violation is None else "violated"
     report = Report(
-        verdict=None if violation is None else "violated",
+        verdict=verdict,
         lines=lambda: describe(run, saved.failure, None if arguments.verbose else SHOWN_MAX),
         json=lambda: {
-            "verdict": None if violation is None else "violated",
+            "verdict": verdict,
             "violation": None if violation is None else violation.as_json(),
             "failure": saved.failure,
             "story": story_as_json(run.narrative),
@@ -49,7 +50,7 @@ def describe(run: WholeRun, failure: str | None, shown_max: int | None) -> Itera
     if failure is not None:
         yield printable(f"the test has failed: {failure}")
     if run.violation is None:
-        yield "the specs refuse none of the saved events; a replay repeats no assertion of the test"
+        yield "no verdict: the specs refuse none of the saved events; a replay repeats no assertion of the test"
     else:
         yield from describe_violation(run.violation)
     yield ""

@@ -13,6 +13,7 @@ from typing import Any, NoReturn
 from logproof.checkers.environment.disk.disk import Image
 from logproof.checkers.environment.disk.medium import Medium
 from logproof.checkers.host.awaiting import run_to_end
+from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.crashing_disk.any_program import (
     JOURNALED,
@@ -28,12 +29,14 @@ from logproof.systems.crashing_disk.any_program import (
 from logproof.systems.crashing_disk.message import draw_crash
 from logproof.systems.recorded_files.calls import without_flushes
 from logproof.systems.recorded_files.folder import write_folder
-from logproof.systems.recorded_files.readers import WatchedFolder
+from logproof.systems.recorded_files.outside import Names, first_with_state, resolve_names
+from logproof.systems.recorded_files.readers import WatchedFolder, age_files
 from logproof.testing.kept_files import shorten_path
 
 RecoveryCheck = Callable[[list[Any]], object]
 CrashState = tuple[int, Image]
 """What a check can observe of a crash: how much was acknowledged, and what is left."""
+SECOND_CRASH = "power has also failed while the check recovered the files; during_recovery=False leaves that out"
 SUSPECTS_MAX = 40
 """Among how many of the last acknowledgements the broken one is searched."""
 
@@ -75,8 +78,9 @@ class CrashingDisk:
         program: Callable[[], object],
         judge: RecoveryCheck,
         *,
-        during_recovery: bool = False,
+        during_recovery: bool = True,
         journaled: bool = False,
+        outside: Names = (),
     ) -> Crashes:
         """Assert that the files of a program survive every crash. The program and the check may be `async def`.
 
@@ -89,16 +93,18 @@ class CrashingDisk:
             journaled: Whether the file system has a journal, as ext4 and XFS do. Then names change in their order, the
                 flush of a file makes those durable that changed before the file last did, and a file is not extended
                 without its data. By default, the disk guarantees only what POSIX does.
+            outside: The files or folders without state that the program changes outside `folder`, such as a logger's.
 
         Returns:
             All crashes of the program that were tried.
 
         Raises:
             UserError: The program changed no file, or in a way that can't be recorded (mmap, C code), or too many.
-                Or the check never looks at the folder.
+                Or it changed a file outside the folder, or the check never looks at the folder.
 
         """
         __tracebackhide__ = True
+        without_state = resolve_names(outside)
         recorded = record_program(self.folder, partial(self._run, program))
         if not recorded.changes:
             raise UserError(
@@ -106,16 +112,35 @@ class CrashingDisk:
             )
         media = JOURNALED if journaled else MEDIA
         watched = WatchedFolder(self.folder)
+        checked = set[CrashState]()
+        repaired = list[Crash]()  # a check that changes no file leaves nothing for a second crash to damage
+
+        def check(crash: Crash) -> None:
+            __tracebackhide__ = True
+            has_changed = age_files(self.folder)
+            with watched.watching():
+                self._check(judge, ((recorded, crash),))
+            if has_changed():
+                repaired.append(crash)
+
         with without_flushes(), watched.patched():
-            check = partial(self._check_watched, watched, judge, recorded)
-            crashes = self._try_crashes(recorded, media, checked=set(), check=check)
+            crashes = self._try_crashes(recorded, media, checked, check)
         if not watched.was_read and not self._needs_folder(judge, recorded):
             raise UserError(
                 f"no verdict: the check never looks at the files in {self.folder}, so it can't see a crash; let it "
                 "open them anew, as after a restart, and keep all files of the program there"
             )
-        if during_recovery:
-            self._crash_again(recorded, crashes, judge, media)
+        if file := first_with_state(recorded.changed_outside, without_state):
+            raise UserError(
+                f"no verdict: the program changes {printable(file)}, which no crash reaches; keep all its files in "
+                f"{self.folder}, or name a file without state with outside=PATH"
+            )
+        try:
+            if during_recovery:
+                self._crash_again(recorded, repaired, checked, judge, media)
+        except Exception as error:
+            error.add_note(SECOND_CRASH)
+            raise
         return crashes
 
     def _try_crashes(
@@ -154,13 +179,6 @@ class CrashingDisk:
             raise UserError(f"no verdict: the check accepts some simple and random crashes, but {refusal}")
         return candidates
 
-    def _check_watched(
-        self, watched: WatchedFolder, check: RecoveryCheck, program: RecordedProgram, crash: Crash
-    ) -> None:
-        __tracebackhide__ = True
-        with watched.watching():
-            self._check(check, ((program, crash),))
-
     def _needs_folder(self, check: RecoveryCheck, program: RecordedProgram) -> bool:
         """Whether a check fails without the folder. Then it reads the folder in a way that can't be watched."""
         shutil.rmtree(self.folder)
@@ -174,12 +192,16 @@ class CrashingDisk:
         return False
 
     def _crash_again(
-        self, program: RecordedProgram, crashes: Crashes, check: RecoveryCheck, media: Sequence[Medium]
+        self,
+        program: RecordedProgram,
+        crashes: Sequence[Crash],
+        checked: set[CrashState],
+        check: RecoveryCheck,
+        media: Sequence[Medium],
     ) -> None:
         """Let power fail during the recovery from each crash. What was checked before is not checked again."""
         __tracebackhide__ = True
-        checked = set(map(state_of, crashes.crashes))
-        for first in crashes.crashes:
+        for first in crashes:
             write_folder(self.folder, first.left)
             recovery = record_program(self.folder, partial(self._recover, check, (program, first)))
             # All that the program has acknowledged counts from before the first change of the recovery.

@@ -17,8 +17,9 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final, Self
+from typing import Any, Final, NamedTuple, Self
 
+from logproof.checkers.host.begun import End, NothingExamined, begin
 from logproof.checkers.results.verdict import UserError
 from logproof.model.client.partitioner import partition_of
 from logproof.systems.serve.broker_drivers import BrokerThread, SimulatedBrokers
@@ -37,6 +38,13 @@ LOSE_RESPONSE: Final = 0
 Value = bytes | str | None
 
 
+class PlannedFault(NamedTuple):
+    """What happens to the next request of some API."""
+
+    error: int
+    must_strike: bool
+
+
 class KafkaCluster:
     """Three brokers, numbered from 0, on 127.0.0.1: on free ports, or on `port` and the next two.
 
@@ -44,6 +52,8 @@ class KafkaCluster:
 
     `settings` have Kafka's names. With `users` and their passwords, clients must log in by SASL. With `tls`, they must
     speak TLS, and trust the certificate in `ca_file`.
+
+    A test fails if a fault never strikes, unless that fault has `must_strike=False`.
     """
 
     def __init__(  # noqa: PLR0913 - all are options
@@ -64,8 +74,9 @@ class KafkaCluster:
         self.history = RecordedHistory(history_path or folder / "history.jsonl")
         """What the brokers were sent and have served, with the assertions of the fixture `history`."""
         self._recording = Recording(self.history.record)
-        self._planned_faults: dict[str, list[int]] = defaultdict(list)
-        self._rebalanced_groups: list[str] = []
+        self._planned_faults: dict[str, list[PlannedFault]] = defaultdict(list)
+        self._has_rebalanced: dict[str, bool] = {}
+        """For each group that `rebalance` was to hit, whether it ever had members then."""
         self._problems: list[str] = []
         self._driver = driver or BrokerThread(port)
         try:
@@ -83,6 +94,8 @@ class KafkaCluster:
             self._release(keep=False)
             raise
         self.bootstrap_servers = self._listeners.bootstrap_servers
+        self._is_closed = False
+        begin(self._judge)
 
     # -- records
 
@@ -164,18 +177,21 @@ class KafkaCluster:
             raise UserError(f"{topic}-{partition} has no other replica that is in sync")
         return int(leader)
 
-    def lose_next_response(self, api: str = "Produce") -> None:
+    def lose_next_response(self, api: str = "Produce", *, must_strike: bool = True) -> None:
         """Carry out the next request of a kind, but close its connection. Only fetches that return records count."""
-        self._plan(api, [known.name for known in APIS.values()], LOSE_RESPONSE)
+        self._plan(api, [known.name for known in APIS.values()], PlannedFault(LOSE_RESPONSE, must_strike))
 
-    def refuse_next(self, api: str = "Produce", error: str | int = "NOT_ENOUGH_REPLICAS") -> None:
+    def refuse_next(
+        self, api: str = "Produce", error: str | int = "NOT_ENOUGH_REPLICAS", *, must_strike: bool = True
+    ) -> None:
         """Respond to the next request of a kind with an error, by its name or its code, and do not carry it out."""
-        self._plan(api, REFUSABLE, error_code(error))
+        self._plan(api, REFUSABLE, PlannedFault(error_code(error), must_strike))
 
-    def rebalance(self, group: str) -> None:
+    def rebalance(self, group: str, *, must_strike: bool = True) -> None:
         """Begin a rebalance. Members notice with their next heartbeat. Nothing happens in a group without members."""
-        self._rebalanced_groups.append(group)
-        self._run(self._control.rebalance, group)
+        has_struck = self._run(self._control.rebalance, group)
+        if has_struck or must_strike:
+            self._has_rebalanced[group] = has_struck or self._has_rebalanced.get(group, False)
 
     # -- its life
 
@@ -190,23 +206,47 @@ class KafkaCluster:
         return "\n".join(dict.fromkeys(self._problems))
 
     def close(self, *, keep: bool = False) -> None:
-        """Stop the brokers. Unless the history is kept, it gives its warnings, also of faults that never happened."""
+        """Stop the brokers. Unless the history is kept, raise AssertionError where the end of a test would."""
+        __tracebackhide__ = True
+        has_failed = True
         try:
-            unknown_groups = [group for group in self._rebalanced_groups if not self._run(self._control.group, group)]
-            self._problems += (
-                f"rebalance({group!r}) had no effect: there is no such group" for group in unknown_groups
-            )
+            self._judge(End.WITHOUT_PASS if keep else End.OF_ALL)
+            has_failed = keep
+        finally:
+            self._stop(keep=has_failed)
+        if not keep:
+            for text in dict.fromkeys(self._problems):
+                warnings.warn(f"kafka_cluster: {text}", stacklevel=2)
+
+    def _judge(self, end: End) -> None:
+        """Raise AssertionError if a fault has not struck, or if the last assertions on the history no longer hold."""
+        __tracebackhide__ = True
+        if self._is_closed:
+            return
+        planned = self._planned_faults
+        idle = [
+            f"no {api} came for a fault that was planned"
+            for api in planned
+            if any(one.must_strike for one in planned[api])
+        ]
+        idle += (f"rebalance({name!r}) found no member" for name, has in self._has_rebalanced.items() if not has)
+        self._has_rebalanced.clear()
+        for faults in list(planned.values()):  # the next test on a shared cluster does not expect them
+            faults[:] = (one for one in faults if not one.must_strike)
+        if end is End.WITHOUT_PASS:
+            self.history._last_checks.forget()
+        elif idle:
+            raise NothingExamined(f"no verdict: {'; '.join(idle)}. If that may happen, pass must_strike=False")
+        elif end is not End.OF_THE_BODY:
+            self.history._last_checks.repeat()
+
+    def _stop(self, *, keep: bool) -> None:
+        self._is_closed = True
+        try:
             self._run(self._listeners.close)
             self._run(self._control.cluster.close)
         finally:
             self._release(keep=keep)
-        if keep:
-            return
-        unused = [
-            f"no {api} came for a fault that was planned" for api, faults in self._planned_faults.items() if faults
-        ]
-        for text in dict.fromkeys((*unused, *self._problems)):
-            warnings.warn(f"kafka_cluster: {text}", stacklevel=2)
 
     def _release(self, *, keep: bool) -> None:
         self._driver.close()
@@ -235,10 +275,10 @@ class KafkaCluster:
 
         await until(lambda: broker in cluster.down | cluster.cut or is_in_sync(), f"broker {broker} to be in sync")
 
-    def _plan(self, api: str, possible: Iterable[str], error: int) -> None:
+    def _plan(self, api: str, possible: Iterable[str], fault: PlannedFault) -> None:
         if api not in possible:
             raise UserError(f"kafka_cluster has no such fault for {api!r}, but for {', '.join(possible)}")
-        self._run(lambda: self._planned_faults[api].append(error))
+        self._run(lambda: self._planned_faults[api].append(fault))
 
     async def _intercept(self, call: Call, serve: Serve) -> Fields | None:
         planned = self._planned_faults.get(call.api)
@@ -248,7 +288,7 @@ class KafkaCluster:
             is_empty_fetch = not has_records(await serve())
         if not planned or is_empty_fetch:
             return await self._recording.intercept(call, serve)
-        call.refusal = planned.pop(0)
+        call.refusal = planned.pop(0).error
         call.is_carried_out = call.refusal == LOSE_RESPONSE
         response = await self._recording.intercept(call, serve, has_response=call.refusal != LOSE_RESPONSE)
         if call.refusal == LOSE_RESPONSE:

@@ -47,6 +47,7 @@ from logproof.checkers.history.linearizability.models.own_model import OwnModel,
 from logproof.checkers.history.logs.producers import PRODUCER_NAME
 from logproof.checkers.history.models.model_choice import LOG, OFFSETS
 from logproof.checkers.history.reading.detect import read_history
+from logproof.checkers.host.begun import End, NothingExamined
 from logproof.checkers.host.places import calling_line
 from logproof.checkers.host.watched_world import watching
 from logproof.checkers.results.printable import printable
@@ -62,14 +63,11 @@ from logproof.testing.history_message import (
     require_evidence,
     unseen_warning,
 )
+from logproof.testing.last_checks import LastChecks, repeated_at_the_end
 from logproof.testing.message import subject_of, subject_of_class
 from logproof.testing.notes import note_missing
 
 NO_RESULT: Any = object()
-
-
-class NothingExamined(AssertionError):
-    """A history lacks the operations that could show a fault. Under many seeds, such a run is only skipped."""
 
 
 class Call:
@@ -204,8 +202,8 @@ class RecordedHistory:
         self._recorder = Recorder(path)
         self.on_event: Callable[[Event], None] = lambda _event: None
         self._has_reported = False
-        self._is_used = False
         self._declarations = 0
+        self._last_checks = LastChecks(lambda: len(self._recorder) - self._declarations)
         self._argument_error: UserError | None = None
         """The error of a call whose arguments only a user's class can take. Checking another model raises it."""
 
@@ -256,6 +254,7 @@ class RecordedHistory:
             raise UserError(f"history.call({event.function!r}) with {event.value!r}: {error}; {advice}") from error
         self.on_event(event)
 
+    @repeated_at_the_end
     def check(
         self,
         model: str | Spec | type | None = None,
@@ -268,6 +267,7 @@ class RecordedHistory:
         resolved = resolve_model(model)
         return self._check(self._read(resolved), resolved, level, initial, options)
 
+    @repeated_at_the_end
     def assert_linearizable(
         self, model: str | Spec | type | None = None, *, initial: Json = None, **options: Unpack[LogOptions]
     ) -> None:
@@ -283,6 +283,7 @@ class RecordedHistory:
         kind = NothingExamined if has_examined_nothing(result) else AssertionError
         self._fail_if(linearizability_failure(history, result), model, initial, options, kind)
 
+    @repeated_at_the_end
     def assert_no(self, *anomalies: str, **options: Unpack[LogOptions]) -> None:
         """Assert that a history of logs has none of these anomalies. Without names: none that Kafka's settings forbid.
 
@@ -312,7 +313,7 @@ class RecordedHistory:
         for omission in unexamined(outcome, anomalies):
             self._fail_if(f"no verdict: {omission}", options=options, kind=NothingExamined)
         if "lost_write" in anomalies and "unseen" in outcome.forbidden:
-            warnings.warn(unseen_warning(outcome), stacklevel=2)
+            warnings.warn(unseen_warning(outcome), stacklevel=4)
 
     def save(self, path: str | Path) -> None:
         """Copy what was recorded so far to a file of JSON lines, which `logproof check` can check later."""
@@ -320,14 +321,14 @@ class RecordedHistory:
             shutil.copyfile(self._recorder.partial, path)
         except OSError as error:
             raise UserError(f"history.save({str(path)!r}): can't be written: {error.strerror or error}") from error
-        self._is_used = True
+        self._last_checks.note_saved()
 
-    def require_use(self) -> None:
-        """Raise AssertionError if something was recorded, but neither checked nor saved."""
+    def _judge(self, end: End) -> None:
+        """Raise AssertionError unless all that was recorded has been saved, or passes the test's last checks."""
         __tracebackhide__ = True
-        if len(self._recorder) > self._declarations and not self._is_used:
+        if end is End.OF_ALL and not self._last_checks.repeat():
             advice = "end the test with history.assert_linearizable(), history.assert_no() or history.save(PATH)"
-            self._fail_if(f"no verdict: the history was recorded, but never checked; {advice}")
+            self._fail_if(f"no verdict: the history has calls that were never checked; {advice}")
 
     def describe(self) -> str:
         """Where the history of a failed test is, unless the message of an assertion has said so."""
@@ -346,7 +347,6 @@ class RecordedHistory:
 
     def _read(self, model: str | OwnModel | None = None) -> History:
         __tracebackhide__ = True
-        self._is_used = True
         if len(self._recorder) == self._declarations:
             raise NothingExamined("no verdict: the history is empty; record calls with history.call(...)")
         if self._argument_error is not None and not isinstance(model, type):

@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 
+from logproof.checkers.host.begun import End, NothingExamined
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.watched_world import watching
 from logproof.specs.language import Spec
@@ -24,8 +25,8 @@ from logproof.systems.traces.reading.files import read_steps
 from logproof.systems.traces.report import trace_lines
 from logproof.systems.traces.results import TraceOptions, TraceResult
 from logproof.testing.kept_files import shorten_path
+from logproof.testing.last_checks import LastChecks, repeated_at_the_end
 from logproof.testing.message import subject_of
-from logproof.testing.recorded_history import NothingExamined
 from logproof.trace_limit import TRIES_MAX
 
 
@@ -37,7 +38,7 @@ class RecordedTrace:
         self._kept_file = kept_file
         self._lines: list[Line] = []
         self._lock = Lock()
-        self._is_used = False
+        self._last_checks = LastChecks(self._lines.__len__)
         self._on_step: Callable[[Line], None] = lambda _line: None
         self._refused_line: Line | None = None
         self._broken_rules: list[str] = []
@@ -64,8 +65,10 @@ class RecordedTrace:
             self._lines.append(line)
         self._on_step(line)
 
+    @repeated_at_the_end
     def assert_follows(  # noqa: PLR0913 - as the options of the command
         self,
+        /,
         *specs: Spec | str,
         hidden: Collection[str] = (),
         bugs: Collection[str] = (),
@@ -81,7 +84,6 @@ class RecordedTrace:
         """
         __tracebackhide__ = True
         lines = list(self._lines)
-        self._is_used = bool(lines)
         options = TraceOptions(
             bounds,
             as_names(hidden),
@@ -119,14 +121,16 @@ class RecordedTrace:
     def save(self, path: str | Path) -> None:
         """Write the steps so far as JSON lines, for `logproof check --spec`."""
         lines = list(self._lines)
-        self._is_used = bool(lines)
+        self._last_checks.note_saved()
         write_atomically(Path(path), b"".join(msgspec.json.encode(as_json(line)) + b"\n" for line in lines))
 
-    def _require_use(self) -> None:
-        """Raise AssertionError if there are steps, and the test has neither checked nor saved them."""
+    def _judge(self, end: End) -> None:
+        """Raise AssertionError unless all steps have been saved, or pass the test's last checks."""
         __tracebackhide__ = True
-        if self._lines and not self._is_used:
-            raise AssertionError("the test has logged a trace, but not checked it: call trace.assert_follows(SPEC)")
+        if end is End.OF_ALL and not self._last_checks.repeat():
+            raise AssertionError(
+                "no verdict: the test has logged steps, but not checked them: end it with trace.assert_follows(SPEC)"
+            )
 
 
 def options_of_command(specs: Sequence[Spec | str], bugs: Collection[str], options: TraceOptions) -> list[str]:

@@ -22,6 +22,7 @@ from logproof.checkers.simulator.scripted.surroundings import (
     setting,
 )
 from logproof.outer_tools import MODES, load
+from logproof.testing.kafka_option import HAS_KAFKA
 from logproof.testing.kept_files import name_of_file, shorten_path
 from logproof.testing.plugin_names import attribute_of, option_of
 
@@ -56,12 +57,17 @@ class ScenarioHooks:
                 setting(FILE_OF_FAILED_RUN, partial(file_in_cache, item) if has_cache else None),
                 setting(TEST_NAME, item.nodeid),
                 setting(DRAW_RUN, draw_run),
-                setting(ON_START, self._clusters_of_test.append),
+                setting(ON_START, partial(self._note_start, item)),
                 setting(IS_IN_PYTEST, value=True),
             ):
                 return (yield)
         finally:
             self._clusters_of_test.clear()
+
+    def _note_start(self, item: pytest.Item, cluster: Any) -> None:
+        self._clusters_of_test.append(cluster)
+        if cluster.is_on_kafka:
+            item.stash[HAS_KAFKA] = True
 
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(self, fixturedef: pytest.FixtureDef[object]) -> Generator[None, object, object]:
@@ -82,6 +88,8 @@ class ScenarioHooks:
         except NotOnKafka as reason:  # otherwise pytest names a line of its own as the place of the skip
             raise pytest.skip.Exception(str(reason), _use_item_location=True) from None
         finally:
+            if any(cluster.is_on_kafka for cluster in self._clusters_of(item)):
+                item.stash[HAS_KAFKA] = True
             if folder is not None:
                 lines += save_runs(self._clusters_of(item), item.config.invocation_params.dir / folder, item.nodeid)
             item.add_report_section("call", SECTION, "\n".join(lines))

@@ -61,6 +61,8 @@ class RecordedProgram:
     changes: Sequence[Change]
     acknowledged: Sequence[tuple[int, object]]
     """Each acknowledged value, after the number of changes that were made by then."""
+    changed_outside: Sequence[str] = ()
+    """The files that it has changed outside its folder."""
 
     def acknowledged_before(self, change: int) -> tuple[object, ...]:
         """What was acknowledged before a change, which is numbered from 1."""
@@ -111,7 +113,7 @@ def record_program(folder: Path, program: Callable[[Callable[[object], None]], o
     with recording(recorded):
         program(lambda value: acknowledged.append((len(recorded.changes), value)))
     recorded.require_complete()
-    return RecordedProgram(recorded.before, recorded.changes, acknowledged)
+    return RecordedProgram(recorded.before, recorded.changes, acknowledged, tuple(recorded.changed_outside))
 
 
 def simple_crashes(program: RecordedProgram, medium: Medium) -> Iterator[Crash]:

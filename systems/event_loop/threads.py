@@ -14,6 +14,7 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import Context, copy_context
+from functools import partial
 from math import inf
 from types import FrameType
 from typing import Any, Final
@@ -38,6 +39,18 @@ Condition = Callable[[], bool]
 
 def never() -> bool:
     return False
+
+
+def trace_both(own: Any, foreign: Any, frame: FrameType, event: str, argument: object) -> Any:
+    """A function for `sys.settrace` that stands for two. Either may be None."""
+    hook = sys.gettrace()
+    foreign = foreign and foreign(frame, event, argument)
+    if sys.gettrace() is not hook:  # coverage.py puts itself back when it is called
+        sys.settrace(hook)
+    own = own and own(frame, event, argument)
+    if own:
+        frame.f_trace_lines = True  # coverage.py turns that off in files that it does not measure
+    return partial(trace_both, own, foreign) if own or foreign else None
 
 
 class BackgroundThread:
@@ -95,10 +108,8 @@ class BackgroundThread:
         REAL_ACQUIRE(self._may_run)
         try:
             with watching(self._threads.world), suppress(NoVerdict):
-                if sys.gettrace() is None:  # or else a debugger or a tool for coverage has the hook
-                    sys.settrace(self._trace_call)
-                else:
-                    self._threads.is_limited_to_locks = True
+                foreign = sys.gettrace()  # of a debugger, or of a tool for coverage
+                sys.settrace(self._trace_call if foreign is None else partial(trace_both, self._trace_call, foreign))
                 if not self._threads.is_over:
                     run()
         except BaseException as error:  # noqa: BLE001 - as Python does
@@ -155,8 +166,6 @@ class Threads:
         self.executors: dict[Any, Any] = {}
         """For each executor of the program, the one that stands in for it in this run."""
         self.is_over = False
-        self.is_limited_to_locks = False
-        """Whether a thread could not be interrupted between lines."""
         self.is_held: Callable[[Context], bool] = lambda _context: False
         """Whether the code of a context must not run now, such as that of a node which has crashed."""
         self.on_switch: Callable[[BackgroundThread], None] = lambda _thread: None

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from logproof.api import instance_of
 from logproof.checkers.environment.choices import Choices, EveryPath
@@ -16,7 +16,6 @@ from logproof.specs.language.instance import FIXED
 from logproof.systems.in_step.program_in_step import Adapter, ProgramInStep
 from logproof.systems.in_step.schedule import Schedule
 from logproof.systems.recorded_files.calls import without_flushes
-from logproof.testing.notes import note
 
 PROGRAMS_MAX = 100_000
 """The maximum number of programs of one length."""
@@ -31,16 +30,17 @@ class Programs:
     refused: Mapping[str, int] = field(default_factory=dict, compare=False)
     """How often the class and the spec both refused each action."""
     note: str = field(default="", compare=False)
-    """Says that the guards were not examined, unless the class has `refuses_with`."""
+    """Says that a guard was not examined, which only `check_guards=False` allows."""
 
 
-def assert_in_step(
+def assert_in_step(  # noqa: PLR0913 - each is one feature
     spec: Spec | str,
     adapter: Adapter,
     *,
     length: int,
     actions: Collection[str] | None = None,
     ablations: Iterable[str] = (),
+    check_guards: bool = True,
     **bounds: int,
 ) -> Programs:
     """Assert that a class does what a spec says, in every program of `length` steps and in all shorter ones.
@@ -55,11 +55,13 @@ def assert_in_step(
         length: The number of steps.
         actions: The actions that the programs consist of. By default, all of the spec.
         ablations: The names of ablations, if the class has the same bugs.
+        check_guards: With False, a class without `refuses_with` can pass although the spec refuses some steps.
         **bounds: Values of the spec's bounds.
 
     Raises:
         AssertionError: The class differs from the spec. The message has a shortest program that shows it. Or there is
-            no verdict, because there are too many programs, or because none of them can take some action.
+            no verdict, because there are too many programs, none of them can take some action, or the class
+                lacks `refuses_with`.
         UserError: The class lacks a method, or `state` returns something else than fields of the spec.
 
     """
@@ -77,9 +79,9 @@ def assert_in_step(
     if never_taken:
         advice = "ask for longer ones, or name the other actions with actions=(...)"
         raise AssertionError(f"no verdict: no program of {length} steps takes {', '.join(never_taken)}; {advice}")
-    if first.note:
-        note(first.note)
-    return replace(tried, note=first.note)
+    if tried.note and check_guards:
+        raise AssertionError(tried.note)
+    return tried
 
 
 def _try_programs(schedule: Schedule, adapter: Adapter, steps: int) -> Programs:
@@ -87,13 +89,17 @@ def _try_programs(schedule: Schedule, adapter: Adapter, steps: int) -> Programs:
     __tracebackhide__ = True
     action_counts: Counter[str] = Counter()
     refusal_counts: Counter[str] = Counter()
+    unexamined = ""
 
     def run_program(choices: Choices) -> Exception | None:
         __tracebackhide__ = True
+        nonlocal unexamined
         program = ProgramInStep(schedule, adapter)
         try:
             while len(program.steps) < steps and program.offers:
+                unexamined = unexamined or program.unexamined_guard()
                 program.take(choices.pick(list(program.offers), "step"))
+            unexamined = unexamined or program.unexamined_guard()
         except Exception as error:  # noqa: BLE001 - raised again below
             return error
         finally:
@@ -110,4 +116,4 @@ def _try_programs(schedule: Schedule, adapter: Adapter, steps: int) -> Programs:
     if not paths.complete:
         advice = "ask for shorter ones, smaller bounds or fewer actions"
         raise AssertionError(f"no verdict: there are more than {PROGRAMS_MAX:,} programs of {steps} steps; {advice}")
-    return Programs(paths.runs, dict(action_counts), dict(refusal_counts))
+    return Programs(paths.runs, dict(action_counts), dict(refusal_counts), unexamined)

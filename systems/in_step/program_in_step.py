@@ -18,7 +18,7 @@ The class may also declare:
 - `hidden_actions`: the names of actions that it takes by itself within any call, before or after the call's own
   action. It needs no methods for them.
 - `refuses_with`: the exception that a method raises, or the value that it returns, when it refuses a step. The class is
-  then also asked to take the steps that the spec refuses.
+  then also asked to take the steps that the spec refuses. Without it, there is no verdict if there are such steps.
 
 Source: Abadi and Lamport, The Existence of Refinement Mappings.
 Left out: bags.
@@ -90,15 +90,19 @@ class ProgramInStep:
     def examines_guards(self) -> bool:
         return self._refusal is not UNDECLARED
 
-    @property
-    def note(self) -> str:
-        """What is not examined, or "" if the class says how it refuses a step."""
+    def unexamined_guard(self) -> str:
+        """Why there is no verdict if the spec refuses a step now, and the class can't be asked for it. Otherwise ""."""
         if self.examines_guards:
             return ""
-        return (
-            f"the guards of {self._schedule.instance.spec.name} were not examined: {name_of(self._adapter)} was asked "
-            "only for steps that the spec allows. Give it `refuses_with` to try the others"
-        )
+        for state in self._states:
+            for same in self._schedule.moves(state, self.actions, with_refused=True).values():
+                if all(move.after is None and not move.is_beyond_bounds for move in same):
+                    return (
+                        f"no verdict: the guards of {self._schedule.instance.spec.name} were not examined: it refuses "
+                        f"steps such as {same[0].step}, and {name_of(self._adapter)} was not asked for them. Give it "
+                        "`refuses_with`, or leave the guards out with check_guards=False"
+                    )
+        return ""
 
     def _begin(self) -> None:
         """Find the initial states in which the object may be."""

@@ -19,6 +19,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.formats.method_calls import CALL, without_tags
 from logproof.checkers.history.labels import format_value
+from logproof.checkers.host.begun import End, Judges, NothingExamined, begin, collecting, conclude
 from logproof.checkers.host.places import describe_line, is_users_frame, waiting_line, waiting_tasks
 from logproof.checkers.host.watched_world import watching
 from logproof.systems.event_loop.escapes import open_sockets, refuse_new_sockets
@@ -30,10 +31,11 @@ from logproof.systems.event_loop.threads import BackgroundThread, Threads
 from logproof.systems.event_loop.trace import TraceLine
 from logproof.systems.event_loop.world import Deadlock, NoVerdict, World, choose_by_seed
 from logproof.systems.interleave.fixtures import Fixtures
+from logproof.systems.nodes.exceptions import Exceptions, Raised
 from logproof.systems.nodes.late_steps import LateSteps
-from logproof.systems.nodes.process import Crash, Process, is_crashing, process_of
+from logproof.systems.nodes.process import Process, is_crashing, process_of
 from logproof.systems.traces.notes import TraceNotes
-from logproof.testing.recorded_history import NothingExamined, RecordedHistory
+from logproof.testing.recorded_history import RecordedHistory
 
 if TYPE_CHECKING:
     from logproof.systems.nodes.faults import Faults
@@ -55,6 +57,8 @@ class MarkedTest:
     kept_file: Callable[[str], Path]
     cluster_mark: pytest.Mark
     delay: float
+    may_raise: tuple[type[BaseException], ...] = ()
+    """The exceptions that may end a task, a callback or a thread."""
 
 
 class Run:
@@ -68,7 +72,7 @@ class Run:
         self.test = test
         self._trace_notes = trace_notes
         self.node_exceptions: dict[str, str] = {}
-        """For each place where a node has raised an exception that nobody has handled, a sentence."""
+        """For each place where some code has raised an exception that nobody has handled, a sentence."""
         self._running: Process | None = None
         self._choices = choices
         self.world = World(choices.choose, choices.choose(RANDOM_SEEDS, "random numbers"), test.delay)
@@ -80,7 +84,9 @@ class Run:
         self._missing_ports: dict[int, str] = {}
         self._loop.network.missing_ports = self._missing_ports
         self._loop.run_handle = self._run_handle
+        self._exceptions = Exceptions(self._loop)
         self._teardown = AsyncExitStack()
+        self._judges: Judges = {}
         self._history: RecordedHistory | None = None
         self._trace: RecordedTrace | None = None
         self._trace_positions: list[int] = []
@@ -98,7 +104,7 @@ class Run:
     def play(self) -> None:
         """Run the test once. Raises NoVerdict, and what ends a test without a failure, such as a skip."""
         sockets = open_sockets()
-        with enter(self.world), without_garbage_collection():
+        with enter(self.world), without_garbage_collection(), collecting(self._judges):
             try:
                 self._loop.run_until_complete(self._loop.create_task(self._test(), name="the test"))
                 refuse_new_sockets(self.world, sockets)
@@ -148,17 +154,32 @@ class Run:
         async with self._teardown:
             try:
                 await self.test.body(await Fixtures(self._teardown, stand_ins).values_of(self.test.fixtures))
+                self._conclude(End.OF_THE_BODY)
             except (Exception, SystemExit, asyncio.CancelledError, pytest.fail.Exception) as error:  # noqa: BLE001
                 self._keep_error(error)
+                self._conclude(End.WITHOUT_PASS)
+            before_teardown = list(self._exceptions.unhandled())  # which takes the nodes' files away
         for task in self._asserting_tasks:
             if task._log_traceback:  # nobody has awaited it, so asyncio would only log the failure
                 self._keep_error(task.exception())
         if self._unhandled:
             self._keep_error(self._unhandled[0])
-        if self._history is not None and self.error is None:
-            self._history.require_use()
-        if self._trace is not None and self.error is None:
-            self._trace._require_use()
+        self._judge_exceptions([raised for raised in self._exceptions.unhandled() if raised in before_teardown])
+        if self.error is None:
+            self._conclude(End.OF_ALL)
+
+    def _judge_exceptions(self, unhandled: list[Raised]) -> None:
+        for raised in unhandled:
+            if not raised.is_harmless and not isinstance(raised.error, self.test.may_raise):
+                option = f"may_raise={type(raised.error).__name__}"
+                raised.error.add_note(f"Nobody has handled it. If that is as intended, give the marker {option}.")
+                self._keep_error(raised.error)
+                return
+
+    def _conclude(self, end: End) -> None:
+        __tracebackhide__ = True
+        with watching(None):  # the judges are no part of the simulation
+            conclude(self._judges, end)
 
     def _clean_up(self) -> None:
         """Cancel the tasks that are left, as `asyncio.run` does. That is no part of the run."""
@@ -166,9 +187,10 @@ class Run:
         self.world.choose = choose_by_seed(0)
         self.world.doubt = ""
         self.world.turns_max = self.world.turns + CLEANING_TURNS
+        for raised in self._exceptions.unhandled():
+            self.node_exceptions.setdefault(raised.origin, str(raised))
+        self._exceptions.silence()
         if self._faults is not None:
-            for raised in self._faults.exceptions.unhandled():
-                self.node_exceptions.setdefault(raised.origin, str(raised))
             self._faults.release_all()
             self._loop.set_exception_handler(lambda _loop, _context: None)  # their files are gone
         error = self.error
@@ -217,9 +239,9 @@ class Run:
         process = None if thread is None or thread.context is None else process_of(thread.context)
         if is_failed_assertion(error):
             self._unhandled.append(error)
-        elif self._faults is not None and process is not None:
-            self._faults.exceptions.note(process, error)
-        return is_failed_assertion(error) or isinstance(error, Crash)
+        elif not isinstance(error, SystemExit):  # that is how a thread may end
+            self._exceptions.note(process, error)
+        return True
 
     def _name_of_caller(self) -> str:
         """The name that the story has for the thread or the task that runs."""
@@ -234,6 +256,7 @@ class Run:
         self._history = RecordedHistory(self.test.kept_file(".jsonl"))
         self._history.on_event = self._note_event
         self._history.processes.name_caller = self._name_of_caller
+        begin(self._history._judge)
         return self._history
 
     def _new_trace(self) -> RecordedTrace:
@@ -247,6 +270,7 @@ class Run:
         self._trace._is_one_of_many = True
         self._trace._caused_situations = lambda: () if self._faults is None else tuple(self._faults.caused_situations)
         self.late_steps.has_trace = True
+        begin(self._trace._judge)
         return self._trace
 
     def _new_nodes(self) -> object:
@@ -262,7 +286,7 @@ class Run:
         node_disks = disks.Disks(self._teardown, points)
         self._teardown.callback(points.forget)
         self._faults = faults.Faults(router, node_disks, points, self._choices, self._fail)
-        return fixture.Nodes(self._faults, node_disks, self._choices)
+        return fixture.Nodes(self._faults, node_disks, self._choices, self._exceptions)
 
     def _fail(self, error: BaseException) -> None:
         """End the test with an error that has happened outside of it."""
@@ -292,13 +316,13 @@ class Run:
 
     @property
     def injected_faults(self) -> Mapping[str, bool]:
-        """For each fault of `nodes.inject`, whether it has struck."""
+        """For each fault that must strike in some run, whether it has struck."""
         return {} if self._faults is None else self._faults.has_struck
 
     @property
     def files_outside(self) -> Mapping[str, str]:
-        """For each node that has changed files outside its folder, one of these."""
-        return {} if self._faults is None else self._faults.disks.outside
+        """For each node with files outside its folder that a crash did not reach, one of these."""
+        return {} if self._faults is None else self._faults.disks.unreached
 
     @property
     def steps_until_failure(self) -> list[TraceLine]:
@@ -338,8 +362,8 @@ class Run:
         """For a callback, asyncio would only log the failure."""
         if is_failed_assertion(context.get("exception")):
             self._unhandled.append(context["exception"])
-        elif self._faults is not None and self._running is not None and "exception" in context:
-            self._faults.exceptions.note(self._running, context["exception"])
+        elif "exception" in context and (self._running is not None or "future" not in context):
+            self._exceptions.note(self._running, context["exception"], is_of_future="future" in context)
         else:
             loop.default_exception_handler(context)
 
@@ -363,8 +387,8 @@ class Run:
             task.exception()  # or asyncio would log it
         elif is_failed_assertion(task._exception):
             self._asserting_tasks.append(task)
-        elif process is not None:
-            self._faults.exceptions.note(process, task._exception, task)
+        else:
+            self._exceptions.note(process, task._exception, task)
 
     def _run_handle(self, handle: Any) -> None:
         task = getattr(handle._callback, "__self__", None)
@@ -375,6 +399,8 @@ class Run:
             return
         if is_failed_assertion(task._exception):
             self._asserting_tasks.append(task)
+        elif task._exception is not None:
+            self._exceptions.note(None, task._exception, task)
         code = getattr(task.get_coro(), "cr_code", None)
         if code is not None and "/aiokafka/" in code.co_filename:  # most steps are these, and its writes stand for them
             return

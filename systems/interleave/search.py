@@ -18,6 +18,7 @@ from typing import Any, Final, NoReturn
 import pytest
 
 from logproof.checkers.environment.choices import Choices, choices_from_seed
+from logproof.checkers.host.begun import NothingExamined
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
@@ -38,7 +39,6 @@ from logproof.systems.traces.notes import TraceNotes
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.notes import note
 from logproof.testing.plugin_names import option_of
-from logproof.testing.recorded_history import NothingExamined
 
 FUZZER: Final = "interleave"
 SEEDS: Final = 100
@@ -59,13 +59,13 @@ def interleave(item: pytest.Function, function: Callable[..., Any], kept_file: C
     __tracebackhide__ = True
     if not inspect.iscoroutinefunction(function):
         raise UserError(f"{item.name}: @pytest.mark.interleave needs an `async def` test")
-    seeds, delay = settings_of(item)
+    seeds, delay, may_raise = settings_of(item)
 
     def body(values: Mapping[str, object]) -> Any:
         return function(**{name: values[name] for name in item._fixtureinfo.argnames})
 
     cluster_mark = item.get_closest_marker("kafka_cluster") or pytest.mark.kafka_cluster.mark
-    search = Search(item, MarkedTest(body, item.funcargs, kept_file, cluster_mark, delay))
+    search = Search(item, MarkedTest(body, item.funcargs, kept_file, cluster_mark, delay, may_raise))
     if "kafka_cluster" in item.funcargs and find_spec("aiokafka") is not None:
         import_module("aiokafka")  # if only the test did, its first run would differ from the others
     saved = option_of(item.config, "interleave-replay")
@@ -82,13 +82,15 @@ def interleave(item: pytest.Function, function: Callable[..., Any], kept_file: C
         raise AssertionError(f"no verdict: {reason}\n{raised}{again}{advice}") from None
 
 
-def settings_of(item: pytest.Function) -> tuple[range, float]:
-    """The seeds and the longest delay. Raises UserError."""
+def settings_of(item: pytest.Function) -> tuple[range, float, tuple[type[BaseException], ...]]:
+    """The seeds, the longest delay, and the exceptions that nobody needs to handle. Raises UserError."""
     mark = next(item.iter_markers("interleave"))
     # A third positional argument gets the name "more", so that it is refused below.
     given = dict(zip(("seeds", "delay", "more"), mark.args, strict=False)) | dict(mark.kwargs)
     count = given.pop("seeds", SEEDS)
     delay = given.pop("delay", DELAY_SECONDS)
+    may_raise = given.pop("may_raise", ())
+    kinds = tuple(may_raise) if isinstance(may_raise, tuple | list) else (may_raise,)
     first_seed = option_of(item.config, "interleave-seed")
     if (requested := option_of(item.config, "interleave-seeds")) is not None:
         count = requested
@@ -96,13 +98,15 @@ def settings_of(item: pytest.Function) -> tuple[range, float]:
         count = 1
     first_seed = first_seed or 0
     if given:
-        raise UserError(f"@pytest.mark.interleave takes `seeds` and `delay`, not {', '.join(given)}")
+        raise UserError(f"@pytest.mark.interleave takes `seeds`, `delay` and `may_raise`, not {', '.join(given)}")
     if type(count) is not int or count < 1 or first_seed < 0:
         advice = "must be 1 or more seeds, from 0 or more on"
         raise UserError(f"interleave with {count!r} seeds from {first_seed} on: {advice}")
     if type(delay) not in (int, float) or not 0 <= delay < inf:
         raise UserError(f"@pytest.mark.interleave(delay={delay!r}): must be 0 or more seconds")
-    return range(first_seed, first_seed + count), delay
+    if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in kinds):
+        raise UserError(f"@pytest.mark.interleave(may_raise={may_raise!r}): must be a class of exceptions, or several")
+    return range(first_seed, first_seed + count), delay, kinds
 
 
 def discard_output(config: pytest.Config) -> None:
@@ -127,7 +131,7 @@ class Search:
         self.fuzzer = Subject(FUZZER, self.run)
         self.schedules = set[int]()
         self.has_struck: dict[str, bool] = {}
-        """For each fault of `nodes.inject`, whether it has struck in any run."""
+        """For each fault of `nodes` that must strike, whether it has in any run."""
         self.trace_notes = TraceNotes()
         self.node_exceptions: dict[str, str] = {}
         self.files_outside: dict[str, str] = {}
@@ -209,25 +213,31 @@ class Search:
         if unmet := [f"{name} ({need})" for name, need in self.trace_notes.unmet.items()]:
             tried = quantity(len(seeds), "seed")
             raise NothingExamined(f"unknown: required, but not examined in {tried}: {', '.join(unmet)}")
+        self.require_faults(seeds)
         for sentence in (*self.node_exceptions.values(), *self.trace_notes.sentences()):
             note(printable(sentence))
-        self.warn_of_weak_runs(seeds, last)
-
-    def warn_of_weak_runs(self, seeds: range, last: Run) -> None:
-        """Warn if the runs have passed, but have tried less than the user may think."""
-        if idle_faults := [name for name, has_struck in self.has_struck.items() if not has_struck]:
-            what = f"{', '.join(idle_faults)} never struck in {quantity(len(seeds), 'seed')}"
-            advice = "check `when` and the target, and let the test run for longer before it heals or ends"
-            warnings.warn(f"nodes.inject: {what}; {advice}", stacklevel=1)
-        for name, file in self.files_outside.items():
-            advice = "it survives each crash, flushed or not; keep a node's state in node.folder"
-            warnings.warn(f"nodes: {name} changes {file} outside its folder, so {advice}", stacklevel=1)
-        if last.world.threads is not None and last.world.threads.is_limited_to_locks:
-            reason = "a debugger or a tool for coverage traces them"
-            warnings.warn(f"interleave: threads have switched only at locks and sleeps, since {reason}", stacklevel=1)
         if len(seeds) >= SEEDS and len(self.schedules) == 1:
             advice = "only sleeps above 0, connections and executors take a time that varies"
             warnings.warn(f"interleave: all {len(seeds)} seeds gave the same schedule; {advice}", stacklevel=1)
+
+    def require_faults(self, seeds: range) -> None:
+        """Raise AssertionError if a fault has never struck, or if a crash has not reached the files of its node."""
+        __tracebackhide__ = True
+        if idle := [f"  {printable(name)}" for name, has_struck in self.has_struck.items() if not has_struck]:
+            advice = (
+                "Check `when` and the target, and let the test run for longer before it heals or ends. "
+                "For a fault that need not strike, pass must_strike=False."
+            )
+            raise NothingExamined(
+                "\n".join((f"no verdict: this never struck in {quantity(len(seeds), 'seed')}:", *idle, advice))
+            )
+        for name, file in self.files_outside.items():
+            raise NothingExamined(
+                printable(
+                    f"no verdict: {name} changes {file} outside its folder, where it survives each crash. Keep a "
+                    "node's state in node.folder, or name a file without state with nodes.start(..., outside=PATH)"
+                )
+            )
 
     def attempt(self, choices: Choices) -> Outcome:
         """A run of the shrinker. One without a verdict must not hide the failure."""

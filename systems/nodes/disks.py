@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections import defaultdict
 from contextlib import AsyncExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -13,9 +14,10 @@ from logproof.checkers.environment.disk.medium import Journal, Medium, NameOrder
 from logproof.checkers.host.watched_world import watching
 from logproof.checkers.simulator.faults.nodes import Loss
 from logproof.systems.nodes.crash_points import CrashPoints, Operation
-from logproof.systems.nodes.process import PROCESS
+from logproof.systems.nodes.process import PROCESS, Node
 from logproof.systems.recorded_files.calls import recording
 from logproof.systems.recorded_files.folder import Change, FileName, RecordedFolder, write_folder
+from logproof.systems.recorded_files.outside import first_with_state
 
 JOURNALED: Final = Medium(journal=Journal.ORDERED, name_order=NameOrder.KEPT, flush_commits_names=True)
 """As on ext4, to flush a new file also makes its name durable."""
@@ -26,8 +28,8 @@ class WatchedFolder(RecordedFolder):
 
     def __init__(self, folder: Path, crash_points: CrashPoints) -> None:
         super().__init__(folder)
-        self.outside: dict[str, str] = {}
-        """For a node's name, the first such file."""
+        self.outside = defaultdict[int, dict[str, None]](dict)
+        """These files, by the number of the node."""
         self._crash_points = crash_points
         self._operation: Operation = "changes"
 
@@ -35,11 +37,10 @@ class WatchedFolder(RecordedFolder):
         """Only calls that change a file ask for the path of a name."""
         path = super().path_of(file, directory)
         process = PROCESS.get()
-        if process is not None and not isinstance(file, int):
-            name = os.fsdecode(file)
+        if process is not None and not isinstance(file, int) and directory is None:
             is_own = path is not None and path.partition("/")[0] == str(process.node.number)
-            if not is_own and not name.startswith("/dev/") and "__pycache__" not in name:
-                self.outside.setdefault(process.node.name, name)
+            if not is_own:
+                self.outside[process.node.number][str(Path(os.fsdecode(file)).absolute())] = None
         return path
 
     def check(self, path: str | None, position: int = 0, length: int | None = None) -> None:
@@ -66,7 +67,8 @@ class Disks:
             root = teardown.enter_context(TemporaryDirectory(prefix="logproof-"))
             self._recorded = WatchedFolder(Path(root), crash_points)
             teardown.enter_context(recording(self._recorded))
-        self.outside = self._recorded.outside
+        self.unreached: dict[str, str] = {}
+        """For each node that a crash should have robbed of data, a file of its own that the crash did not reach."""
         self._disks: dict[str, SimulatedDisk] = {}
 
     def folder_of(self, number: int) -> Path:
@@ -78,12 +80,14 @@ class Disks:
             self._disks[folder.name] = SimulatedDisk(JOURNALED)
         return folder
 
-    def crash(self, number: int, loses: Loss) -> None:
+    def crash(self, node: Node, loses: Loss) -> None:
         """Leave in a node's directory what survives. Raises UserError if some change could not be recorded.
 
         The files are written anew, so that those which the dead process still has open lead nowhere.
         """
-        name = str(number)
+        if loses != "nothing" and (file := first_with_state(self._recorded.outside[node.number], node._outside)):
+            self.unreached.setdefault(node.name, file)
+        name = str(node.number)
         if name not in self._disks:
             return
         self._recorded.require_complete()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextvars import Context, copy_context
 from dataclasses import replace
@@ -26,11 +25,11 @@ from logproof.systems.faults.aimed.view import LoggedStep, View
 from logproof.systems.nodes.connections import Hold, Message, Router
 from logproof.systems.nodes.crash_points import CrashPoints
 from logproof.systems.nodes.disks import Disks
-from logproof.systems.nodes.exceptions import Exceptions
 from logproof.systems.nodes.group_plans import Group
 from logproof.systems.nodes.process import PROCESS, Node, Process, process_of
 
 FAULTS: Final = (Kill, Pause, Isolate, SplitNetwork, Network, HoldMessage)
+USUAL_FAULTS: Final = "the faults that the seed chooses"
 STRIKE_WEIGHTS: Final = (1, 999)
 """A fault that is due nearly always strikes. The other alternative lets the shrinker leave it out."""
 
@@ -81,7 +80,7 @@ class Faults:
         """`fail` ends the test with an error."""
         self.nodes: list[Node] = []
         self.has_struck: dict[str, bool] = {}
-        """For each fault that was armed, by a name that is the same in all runs of a test."""
+        """For each fault that must strike in some run, by a name that is the same in all runs of a test."""
         self.view = View()
         self.group = Group()
         self.runner: Runner | None = None
@@ -89,11 +88,9 @@ class Faults:
         self.caused_situations: dict[str, None] = {}
         self._step_listeners: list[Callable[[int | None, str], None]] = []
         """Each gets the node that has logged a step, if a node has, and the action."""
-        self._armed_counts = Counter[str]()
         self.router = router
         self.disks = disks
         self.crash_points = crash_points
-        self.exceptions = Exceptions(router.loop)
         self._choices = choices
         self._fail = fail
         self._context = copy_context()
@@ -193,12 +190,16 @@ class Faults:
         healings = self._healings
         self.router.after(ms / 1000, lambda: self._guarded(callback) if self._healings == healings else None)
 
-    def arm(self, fault: Action, subject: object, *, is_usual: bool = False) -> None:
-        """Let a fault strike when its trigger says. The condition of a `When` gets `subject`."""
+    def arm(self, fault: Action, subject: object, name: str | None, *, is_usual: bool = False) -> None:
+        """Let a fault strike when its trigger says. The condition of a `When` gets `subject`.
+
+        `name` is its key in `has_struck`, unless it need not strike.
+        """
         when = fault.when
         label = type(fault).__name__
         times_left = when.times
-        strike = self._striker(fault, is_usual=is_usual)
+        self.note_attempt(name, has_struck=False)
+        strike = self.striker(fault, name, is_usual=is_usual)
 
         def once() -> None:
             is_due = not isinstance(when, When) or (when.condition(subject) and not (when.is_alone and self._endings))  # type: ignore[arg-type]
@@ -226,30 +227,27 @@ class Faults:
         else:
             self.after(max(getattr(when, "ms", 0) - now_ms, 0), once)
 
-    def _striker(self, fault: Action, *, is_usual: bool) -> Callable[[Action], bool]:
-        """A function that applies an armed fault, and notes whether it has ever struck."""
-        kind = type(fault).__name__
-        self._armed_counts[kind] += 1
-        number = self._armed_counts[kind]
-        name = kind if number == 1 else f"{kind} number {number}"
-        if not is_usual or self.runner is None:  # the plans may leave no turn for it
-            self.has_struck[name] = False
+    def striker(self, fault: Action, name: str | None, *, is_usual: bool = False) -> Callable[[Action], bool]:
+        """A function that applies a fault, and notes whether it has ever struck."""
 
         def note_strike() -> None:
-            self.has_struck[name] = True
+            self.note_attempt(name, has_struck=True)
 
         def strike(aimed: Action) -> bool:
             if is_usual and isinstance(fault.when, Every) and self.runner is not None and self.runner.is_aiming:
                 return False
-            if isinstance(aimed, HoldMessage):
-                return self._hold_message(aimed, note_strike)
             when = fault.when
             within_ms = when.ms if isinstance(when, Every) and not when.is_exact else 0
-            if has_hit := self.apply(aimed, within_ms):
-                note_strike()
+            has_hit = self.apply(aimed, within_ms, note_strike)
+            is_noted_later = is_usual or isinstance(aimed, HoldMessage)  # by `_begin`, or when the message comes
+            self.note_attempt(name, has_struck=has_hit and not is_noted_later)
             return has_hit
 
         return strike
+
+    def note_attempt(self, name: str | None, *, has_struck: bool) -> None:
+        if name is not None:
+            self.has_struck[name] = has_struck or self.has_struck.get(name, False)
 
     def _guarded(self, callback: Callable[[], None]) -> None:
         """The event loop would only log an error of a callback."""
@@ -291,6 +289,8 @@ class Faults:
     def _begin(self, text: str, duration_ms: Amount | None, end: Callable[[], None]) -> None:
         number = next(self._numbers)
         self._endings[number] = end
+        if USUAL_FAULTS in self.has_struck:  # the plans may leave no turn for the others
+            self.has_struck[USUAL_FAULTS] = True
         if duration_ms is not None:
             ms = self._draw_ms(duration_ms)
             self.router.after(ms / 1000, partial(self._end, number))
@@ -303,10 +303,11 @@ class Faults:
 
     # -- the faults
 
-    def apply(self, fault: Action, within_ms: int = 0) -> bool:
+    def apply(self, fault: Action, within_ms: int = 0, note_held: Callable[[], None] = lambda: None) -> bool:
         """Let a fault strike. Returns False if there is nothing for it to hit.
 
-        The kill of a single node may wait for one of the node's operations, for up to `within_ms`.
+        The kill of a single node may wait for one of the node's operations, for up to `within_ms`. A `HoldMessage`
+        strikes only when its message comes, and then calls `note_held`.
         """
         match fault:
             case Kill():
@@ -323,7 +324,7 @@ class Faults:
             case SplitNetwork():
                 return self._split(fault)
             case HoldMessage():
-                return self._hold_message(fault, lambda: None)
+                return self._hold_message(fault, note_held)
             case _:
                 assert isinstance(fault, Network)
                 self.router.quality = fault
@@ -375,7 +376,7 @@ class Faults:
         was_coordinator = node.number == self.group.coordinator
         self.view.note_crash(node.number)
         router.close_ports_of(process)
-        self.disks.crash(node.number, loses)
+        self.disks.crash(node, loses)
         if loses == "nothing":
             router.reset_connections_of(process)
         else:

@@ -61,6 +61,8 @@ class Node:
         self._role = role
         self._main = main
         self._folder = folder
+        self._outside: list[Path] = []
+        """The files outside its folder that have no state."""
         self._process = Process(self)
 
     @property

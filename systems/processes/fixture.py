@@ -11,6 +11,8 @@ from math import inf
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.begun import End, NothingExamined
+from logproof.checkers.host.places import calling_line
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
@@ -23,7 +25,7 @@ from logproof.systems.faults.command import NODES_MAX
 from logproof.systems.faults.node_exit import NodeExit
 from logproof.systems.faults.nodes import can_cut_links
 from logproof.systems.faults.proxied_nodes import Command, ProcessNode, ProxiedNodes
-from logproof.systems.faults.schedule import Schedule, require_supported, usual_faults
+from logproof.systems.faults.schedule import Armed, Schedule, require_supported, usual_faults
 from logproof.systems.processes.clients import Clients, NoProgress, Read, Send
 from logproof.systems.processes.history import Clock
 from logproof.systems.processes.outsiders import OutsiderSearch
@@ -39,7 +41,6 @@ from logproof.systems.traces.results import TraceOptions, TraceResult
 from logproof.systems.traces.wording import listed
 from logproof.testing import notes
 from logproof.testing.kept_files import shorten_path
-from logproof.testing.recorded_history import NothingExamined
 from logproof.testing.recorded_trace import options_of_command
 
 CLIENTS_SPEC: Final = "log_contract"
@@ -50,6 +51,7 @@ DURABILITY: Final = "REP-1"
 AIMS_BY_SEED: Final = (1, 1, 1, 0)
 """Every fourth seed has only random faults, which also reach what no plan aims at."""
 SIGNAL_ADVICE: Final = "let the command run the node itself, as this user, and not in a container or as a service"
+STRIKE_ADVICE: Final = "For a fault that need not strike, pass must_strike=False"
 PROXY_ADVICE: Final = "let each node listen on {peer_port}, advertise {peer_address}, and reach the others at {peers}"
 
 
@@ -73,6 +75,10 @@ class Processes:
         self._outsiders: OutsiderSearch | None = None
         self._exit_count: int | None = None
         """How many exits of nodes belong to the run, once it is over. The restarts after it may add more."""
+        self._needs_a_fault = False
+        self._required_faults: list[Armed] = []
+        self._has_hit: dict[str, bool] = {}
+        """For each line of the test that applies a fault which must strike, whether it ever has."""
         self._is_checked = False
         self._is_closed = False
 
@@ -109,11 +115,13 @@ class Processes:
             raise NothingExamined(self._as_kept([f"unknown: the nodes did not start: {problem}"])) from None
         return list(self._cluster.nodes)
 
-    def inject(self, *faults: Action, every_ms: int = 2000) -> None:
+    def inject(self, *faults: Action, every_ms: int = 2000, must_strike: bool = True) -> None:
         """Let faults strike during `run`, as their `when` says, until `heal`. They are those of `logproof.simulator`.
 
         Without any, the seed chooses kinds of faults, of which one strikes about every `every_ms`, and lasts up to
         twice as long. If the nodes log their steps, most seeds aim faults at the contracts' situations instead.
+
+        A test has no verdict if one of its faults never strikes, unless `must_strike` is False.
         """
         __tracebackhide__ = True
         clients = self._require_running("inject")
@@ -125,16 +133,26 @@ class Processes:
         knows_leader = "become_leader" in schedule.logged_actions
         for fault in faults or list(usual_faults(schedule.choices, every_ms, nodes, knows_leader=knows_leader)):
             schedule.arm(require_supported(fault, nodes), self, is_usual=not faults)
+            if faults and must_strike:
+                self._required_faults.append(schedule.armed[-1])
+        self._needs_a_fault |= must_strike
         if not faults and not knows_leader:
             self._limits.append("no fault was aimed, since no node has logged become_leader")
         elif not faults and can_cut_links() and schedule.choices.in_turn(AIMS_BY_SEED, "aims"):
             schedule.start_plans(every_ms, clients.write_at_once)
 
-    def apply(self, fault: Action) -> bool:
-        """Let a fault strike now, whatever its `when` says. Returns False if there is nothing for it to hit."""
+    def apply(self, fault: Action, *, must_strike: bool = True) -> bool:
+        """Let a fault strike now, whatever its `when` says. Returns False if there is nothing for it to hit.
+
+        A test has no verdict if this line of it never hits anything, unless `must_strike` is False.
+        """
         __tracebackhide__ = True
         self._require_running("apply")
-        return self._schedule.apply(require_supported(fault, len(self._cluster.nodes)))
+        has_hit = self._schedule.apply(require_supported(fault, len(self._cluster.nodes)))
+        if must_strike:
+            line = calling_line() or str(fault)
+            self._has_hit[line] = has_hit or self._has_hit.get(line, False)
+        return has_hit
 
     def run(self, seconds: float) -> None:
         """Let faults begin and end for some time. From the first call on, clients write to all nodes and read."""
@@ -291,11 +309,15 @@ class Processes:
     def _doubts_about_faults(self) -> Iterator[str]:
         schedule = self._schedule
         has_plan_struck = schedule.runner is not None and bool(schedule.strikes)
-        if schedule.armed and not has_plan_struck and not any(armed.has_had_effect for armed in schedule.armed):
+        if self._needs_a_fault and not has_plan_struck and not any(armed.has_had_effect for armed in schedule.armed):
             faults = "; ".join(str(armed.fault) for armed in schedule.armed)
             logged = ", ".join(action[:40] for action, _ in schedule.logged_actions.most_common(20)) or "no steps"
             idle = f", and {quantity(schedule.idle_cuts, 'cut')} held nothing back" if schedule.idle_cuts else ""
             yield f"no fault has struck during processes.run{idle}: {faults}. The nodes have logged {logged}"
+        elif idle_faults := [str(armed.fault) for armed in self._required_faults if not armed.has_had_effect]:
+            yield f"these faults never struck: {'; '.join(idle_faults)}. {STRIKE_ADVICE}"
+        if idle_lines := [line for line, has_hit in self._has_hit.items() if not has_hit]:
+            yield f"a fault had nothing to hit at {'; '.join(idle_lines)}. {STRIKE_ADVICE}"
         if schedule.miss:
             yield f"a kill or a pause has missed its node, since {schedule.miss}: {SIGNAL_ADVICE}"
         if schedule.bypass:
@@ -388,11 +410,11 @@ class Processes:
         finally:
             self._cluster.close()
 
-    def _require_use(self) -> None:
+    def _judge(self, end: End) -> None:
         __tracebackhide__ = True
-        if self._clients is not None and not self._is_checked:
+        if end is End.OF_ALL and self._clients is not None and not self._is_checked:
             raise AssertionError(
-                "the test has started processes, but not checked them: call processes.assert_follows()"
+                "no verdict: the test has started processes, but not checked them: call processes.assert_follows()"
             )
 
 

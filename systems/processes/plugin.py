@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from logproof.testing.pytest_plugin import PASSED, REPORT_SECTIONS, kept_file
+from logproof.checkers.host.begun import begin
+from logproof.testing.pytest_plugin import REPORT_SECTIONS, kept_file
 
 if TYPE_CHECKING:
     from logproof.systems.processes.fixture import Processes
@@ -44,7 +45,6 @@ def processes(request: pytest.FixtureRequest, processes_seed: int) -> Iterator[P
     __tracebackhide__ = True
     started = Processes(processes_seed, kept_file(request, ".processes"), retry_command(request.node, processes_seed))
     request.node.stash.setdefault(REPORT_SECTIONS, {})["processes"] = started._describe
+    begin(started._judge)
     yield started
     started._close()
-    if PASSED in request.node.stash:
-        started._require_use()

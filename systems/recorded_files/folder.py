@@ -53,6 +53,8 @@ class RecordedFolder:
         self.before = read_folder(self.root)
         """The files at the beginning."""
         self.changes: list[Change] = []
+        self.changed_outside: dict[str, None] = {}
+        """The names of the files that were changed elsewhere."""
         self._disk = SimulatedDisk.from_image(self.before)
         """The files as the program sees them now."""
         self._paths = {self.identity(path): path for path in ("", *(path for path, _ in self.before))}
@@ -136,6 +138,7 @@ class RecordedFolder:
         # A symbolic link in the last part of the name is not followed.
         resolved = name.parent.resolve() / name.name if name.name not in {"", ".."} else name.resolve()
         if not resolved.is_relative_to(self.root):
+            self.changed_outside[str(name.absolute())] = None  # only calls that change a file ask for its path
             return None
         path = resolved.relative_to(self.root).as_posix()
         return "" if path == "." else path

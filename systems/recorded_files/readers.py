@@ -1,4 +1,4 @@
-"""Notices whether a function looks at the files of a folder.
+"""Notices whether a function looks at the files of a folder, and whether it changes them.
 
 Python's functions for files are watched. C code and other processes are noticed by the access times of the files, where
 the file system keeps them.
@@ -16,6 +16,19 @@ from typing import Any
 from logproof.systems.recorded_files.replacing import replaced
 
 PATH_PARAMETERS = ("path", "file")
+AGE_NS = 2_000_000_000
+"""More than the coarsest step of a file's times."""
+
+
+def age_files(folder: Path) -> Callable[[], bool]:
+    """Make the files a little older. Returns a function that says whether any has been written or renamed since."""
+    paths = [folder, *folder.rglob("*")]
+    os.utime(folder)  # or it would get older with each call
+    for path in paths:
+        status = path.stat()
+        os.utime(path, ns=(status.st_atime_ns, status.st_mtime_ns - AGE_NS))
+    times = {path: path.stat().st_mtime_ns for path in paths}
+    return lambda: any(not path.exists() or path.stat().st_mtime_ns != time for path, time in times.items())
 
 
 class WatchedFolder:

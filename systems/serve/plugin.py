@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from logproof.testing.pytest_plugin import FAILED, REPORT_SECTIONS, SESSION_SECTIONS, kept_file
+from logproof.testing.end_of_test import FAILED
+from logproof.testing.pytest_plugin import REPORT_SECTIONS, SESSION_SECTIONS, kept_file
 
 if TYPE_CHECKING:
     from logproof.testing.kafka_cluster import KafkaCluster

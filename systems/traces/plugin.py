@@ -5,13 +5,14 @@ Every run of pytest loads this module, so it imports no engine until a test need
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Generator
 from typing import TYPE_CHECKING
 
 import pytest
 
+from logproof.checkers.host.begun import begin
 from logproof.testing import notes
-from logproof.testing.pytest_plugin import PASSED, kept_file
+from logproof.testing.pytest_plugin import kept_file
 
 if TYPE_CHECKING:
     from logproof.testing.recorded_trace import RecordedTrace
@@ -31,19 +32,18 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
 
 
 @pytest.fixture
-def trace(request: pytest.FixtureRequest) -> Iterator[RecordedTrace]:
+def trace(request: pytest.FixtureRequest) -> RecordedTrace:
     """Record the steps of your implementation, and check them against specs.
 
     trace.step("append", replica=0, record="a")
     trace.assert_follows("isr_contract")
 
-    A test fails if it records a trace and neither checks nor saves it.
+    A test fails if it records a trace and neither checks nor saves it. Steps after its last check are checked too.
     """
     from logproof.testing.recorded_trace import RecordedTrace  # noqa: PLC0415 - see the module
 
     __tracebackhide__ = True
     recorded = RecordedTrace(kept_file(request, ".trace.jsonl"))
     request.node.stash[TRACE] = recorded
-    yield recorded
-    if PASSED in request.node.stash:
-        recorded._require_use()
+    begin(recorded._judge)
+    return recorded

@@ -118,8 +118,8 @@ def test_failed_tests_keep_their_histories_and_files(pytester: pytest.Pytester) 
 def test_a_history_that_is_neither_checked_nor_saved_is_no_pass(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(test_own=UNCHECKED)
     tested = pytester.runpytest_inprocess("-q", *PLUGINS)
-    tested.assert_outcomes(passed=6, failed=1, errors=1, skipped=1)
-    tested.stdout.fnmatch_lines(["FAILED *::test_forgotten - *", "ERROR *::test_forgotten_by_fixture - *"])
+    tested.assert_outcomes(passed=5, failed=2, skipped=1)
+    tested.stdout.fnmatch_lines(["FAILED *::test_forgotten - *", "FAILED *::test_forgotten_by_fixture - *"])
     tested.stdout.fnmatch_lines(["*never checked; end the test with history.assert_linearizable(), *"])
     kept = sorted(path.name for path in (pytester.path / ".pytest_cache/d/logproof").iterdir())
     assert kept == ["test_own.py-test_forgotten.jsonl", "test_own.py-test_forgotten_by_fixture.jsonl"]

@@ -35,7 +35,7 @@ def test_pytest_names_the_command_for_a_failed_run_and_draws_a_passing_one_on_re
     result.assert_outcomes(passed=1, failed=1)
     command = re.search(r"logproof (replay .* --html run\.html)", result.stdout.str())[1]
     code, output = logproof(*shlex.split(command))
-    assert code == 0
+    assert code == 2
     assert output[0].startswith("the test has failed: assert [] == [0]")
     assert "drops m0" in (pytester.path / "run.html").read_text(encoding="utf-8")
     page = re.search(r"test_right_belief: drew (.*)", result.stdout.str())[1]
@@ -105,11 +105,13 @@ def test_a_refused_commit_is_drawn_and_nothing_is_red(tmp_path):
     page = save_run(deliver_outdated_commit(None), tmp_path / "new" / "zombie").read_text(encoding="utf-8")
     assert "refuses the OffsetCommit (generation 1, offset 0 of orders-0) of consumer 202" in page
     assert not re.search(r'class="(box|row|cell|note) [^"]*wrong', page)
-    assert logproof("replay", tmp_path / "new" / "zombie.json")[0] == 0
+    assert logproof("replay", tmp_path / "new" / "zombie.json")[0] == 2
 
 
 def test_an_accepted_commit_is_drawn_with_the_offset_that_it_overwrites(tmp_path):
-    page = save_run(deliver_outdated_commit("unfenced_commit"), tmp_path / "zombie.html")
+    cluster = deliver_outdated_commit("unfenced_commit")
+    assert cluster.has_failed()
+    page = save_run(cluster, tmp_path / "zombie.html")
     caption = Page(page.read_text(encoding="utf-8")).texts_in("figcaption")[0]
     assert (
         "of consumer 202. That overwrites offset 3 of orders-0 with 0. It must refuse it: its sender is no" in caption
@@ -124,7 +126,7 @@ def test_a_tests_own_words_are_saved_and_stay_text(tmp_path):
     page = save_run(cluster, tmp_path / "run")
     assert "&lt;script&gt;" in page.read_text(encoding="utf-8")
     code, lines = logproof("replay", tmp_path / "run.json")
-    assert code == 0
+    assert code == 2
     assert "\x1b" not in "".join(lines)
 
 

@@ -11,10 +11,10 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.search.fault_sequences import Enumeration, Faults, Played, enumerate_faults
 from logproof.checkers.simulator.scripted.failures import RunDoesNotHold, describe_error, is_failure, summary_of_failure
 from logproof.checkers.simulator.scripted.late_messages import LateMessages
-from logproof.checkers.simulator.scripted.under_faults import RunUnderFaults
+from logproof.checkers.simulator.scripted.under_faults import UNMET_EXPECTATIONS, RunUnderFaults
 from logproof.checkers.simulator.shrinking.explanation import explain
 
-ADVICE = "assert_under_faults=True makes that a failure, and assert_under_faults=False declares it as expected"
+ADVICE = "if the test expects this only without faults, assert_under_faults=False leaves such runs to the specs"
 
 
 class FailedTest(BaseException):
@@ -40,7 +40,7 @@ class EarlyEnds:
 class OwnAssertions:
     """What the assertions of one test have done in its runs under faults."""
 
-    do_count: bool | None
+    do_count: bool
     """The argument `assert_under_faults`."""
     runs: int = 0
     by_assertion: EarlyEnds = field(default_factory=EarlyEnds)
@@ -65,17 +65,14 @@ class OwnAssertions:
     def describe(self) -> Iterator[str]:
         """What a passing test has left unchecked."""
         runs = quantity(self.runs, "run")
-        if self.by_assertion.runs and self.do_count is None:
-            failed = f"an assertion has failed in {self.by_assertion.runs:,} of the {runs} with faults"
-            yield f"but {failed}, first: {self.by_assertion.first}; {ADVICE}"
-        elif self.by_assertion.runs:
+        if self.by_assertion.runs:
             yield f"its assertions don't count under faults, and have failed in {self.by_assertion.runs:,} of {runs}"
         if self.by_step.runs:
             ended = f"{self.by_step.runs:,} of the {runs} with faults ended early"
             yield f"{ended}, without the test's later steps and assertions, first: {self.by_step.first}"
 
     def _begin_run(self, scene: Scene, faults: Faults) -> RunUnderFaults:
-        return replace(scene.begin_run(faults), counts_assertions=bool(self.do_count), heals_at_exit=True)
+        return replace(scene.begin_run(faults), counts_assertions=self.do_count, heals_at_exit=True)
 
     def _play(self, scene: Scene, started: Sequence[LateMessages], faults: Faults, *, is_judged: bool) -> Played:
         __tracebackhide__ = True
@@ -87,6 +84,8 @@ class OwnAssertions:
                 raise
             run.cluster.add_story(error)
             error.add_note(f"the test fails with {'; '.join(describe_cause(faults, started))}")
+            if self.do_count and isinstance(error, UNMET_EXPECTATIONS):
+                error.add_note(ADVICE)
             raise FailedTest(error) from None
         if is_judged and faults:
             self.runs += 1

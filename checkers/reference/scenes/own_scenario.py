@@ -34,7 +34,7 @@ def under_all_orders(  # noqa: PLR0913 - each is one feature
     delays: int = 1,
     *,
     faults: int = 0,
-    assert_under_faults: bool | None = None,
+    assert_under_faults: bool = True,
     delay_ms: int = DELAY_MS,
     at_the_end: EndCheck | None = None,
     runs_max: int | None = None,
@@ -43,7 +43,7 @@ def under_all_orders(  # noqa: PLR0913 - each is one feature
 
     In an order, up to `delays` messages are each overtaken by those that reach its receiver within `delay_ms`. The
     test's own assertions count in each order. With `faults`, each order also runs under each sequence of up to so many
-    faults. With `assert_under_faults=True`, its assertions and waits count there too. Otherwise they only end such
+    faults, where its assertions, waits and errors count too. With `assert_under_faults=False`, they only end such
     a run early, and the result says how often they did. An assertion after the `with` sees the healed cluster.
 
     The specs always count, and so does `at_the_end`, which gets the healed cluster. `runs_max` limits the runs for each
@@ -59,7 +59,7 @@ def under_all_orders(  # noqa: PLR0913 - each is one feature
             raise ValueError(f"{name}={number!r}: must be a whole number from 1 on")
     if at_the_end is not None and not callable(at_the_end):
         raise ValueError(f"at_the_end={at_the_end!r}: must be a function that takes the cluster")
-    if assert_under_faults is not None and type(assert_under_faults) is not bool:
+    if type(assert_under_faults) is not bool:
         raise ValueError(f"assert_under_faults={assert_under_faults!r}: must be True or False")
 
     def decorate(test: Callable[P, object]) -> Callable[P, None]:
@@ -84,7 +84,7 @@ def under_all_orders(  # noqa: PLR0913 - each is one feature
 def under_all_faults(
     faults: int = 1,
     *,
-    assert_under_faults: bool | None = None,
+    assert_under_faults: bool = True,
     at_the_end: EndCheck | None = None,
     runs_max: int | None = None,
 ) -> Decorator[P]:

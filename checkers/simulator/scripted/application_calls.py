@@ -7,6 +7,7 @@ from contextlib import suppress
 from functools import partial
 
 from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scripted.failures import ImpossibleStep
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client import events
@@ -27,7 +28,7 @@ def find_consumer(run: Run, node: int) -> Consumer:
 def find_running_consumer(run: Run, node: int) -> Consumer:
     consumer = find_consumer(run, node)
     if not run.scheduler.is_running(node) or (consumer.member is not None and consumer.member.is_closed):
-        raise ValueError(f"consumer {node} does not run at {run.now:,} ms")
+        raise ImpossibleStep(f"consumer {node} does not run at {run.now:,} ms")
     return consumer
 
 
@@ -99,7 +100,7 @@ def seek(simulation: Simulation, node: int, name: str, offset: int) -> None:
     consumer = find_running_consumer(run, node)
     partition = wait_for_partition(simulation, consumer, name, offset)
     if not consumer.reads(partition):
-        raise ValueError(f"consumer {node} does not read {name} at {simulation.now:,} ms")
+        raise ImpossibleStep(f"consumer {node} does not read {name} at {simulation.now:,} ms")
     simulation.perform(events.Seek(node, partition, offset))
 
 
@@ -128,7 +129,7 @@ def send_commit(simulation: Simulation, node: int, offsets: Mapping[str, int] | 
         raise ValueError(f"consumer {node} has no group, so it can't commit; use one of `members`")
     chosen = tuple((wait_for_partition(simulation, consumer, *item), item[1]) for item in (offsets or {}).items())
     if not simulation.perform(events.Commit(node, chosen)):
-        raise ValueError(f"consumer {node} has no position to commit at {simulation.now:,} ms")
+        raise ImpossibleStep(f"consumer {node} has no position to commit at {simulation.now:,} ms")
     sent = consumer.exchanges
     return RequestId(node, max(number for number in sent if isinstance(sent[number].request, OffsetCommitRequest)))
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import sys
-from traceback import walk_tb
 from typing import Final
 from unittest import SkipTest
 
 from logproof.checkers.results.printable import printable
+from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.simulator.scripted.surroundings import IS_IN_PYTEST
 
 FAILURE_CHARACTERS_MAX: Final = 200
@@ -17,6 +17,18 @@ HAS_STORY: Final = "logproof_has_story"
 
 class RunDoesNotHold(AssertionError):
     """The statements of a test have passed, but the specs or the history checkers have not found that its run holds."""
+
+
+class ImpossibleStep(ValueError):
+    """The arguments of a call are right, but the state of the cluster does not allow it: a dead consumer can't poll."""
+
+
+def unprovoked_failures(producer: int, reason: str) -> NotExamined:
+    """Why a run has no verdict in which a producer can't write, although nothing has disturbed it."""
+    advice = "check the settings, or pass sends_may_fail=True to start_cluster"
+    return NotExamined(
+        f"the records of producer {producer}", f"every send has failed{reason}, without a fault; {advice}"
+    )
 
 
 def summary_of_failure(failure: str) -> str:
@@ -38,12 +50,6 @@ def is_failure(error: BaseException) -> bool:
     if pytest is not None and type(error) is pytest.fail.Exception:
         return True
     return isinstance(error, Exception) and not isinstance(error, SkipTest)
-
-
-def is_impossible_step(error: BaseException) -> bool:
-    """Whether the cluster has refused a call, such as a kill of a node that is down."""
-    *_, (last_frame, _line) = walk_tb(error.__traceback__)
-    return isinstance(error, ValueError) and last_frame.f_globals.get("__name__", "").startswith("logproof.")
 
 
 def has_story(error: BaseException) -> bool:

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.scripted.argument_types import checks_types
+from logproof.checkers.simulator.scripted.failures import ImpossibleStep
 from logproof.checkers.simulator.scripted.packets import ALL_APIS, FETCH, LOOKUPS, METADATA_RECORDS, Packet, packet_of
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.simulation import Simulation
@@ -73,7 +74,7 @@ class HeldRequest:
         is_possible = not self._has_arrived and simulation.scheduler.is_running(self._packet.receiver)
         self._note(f"the test delivers {self._name}")
         if not (is_possible and self._is_under_way() and self._arrive()):
-            raise ValueError(
+            raise ImpossibleStep(
                 f"{self._name} can't arrive: it has arrived before, its receiver is down or paused, "
                 "or its sender has replaced it or has given up a request about membership"
             )

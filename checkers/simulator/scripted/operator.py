@@ -11,6 +11,7 @@ from typing import Final, TypeVar
 
 from logproof.checkers.simulator.actions import RETRY_MS, Action, Coordinator
 from logproof.checkers.simulator.scripted.application_calls import find_partition
+from logproof.checkers.simulator.scripted.failures import ImpossibleStep
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.workload import AlterTopic, CreateTopic, DeleteOffsets, DeleteTopic, GrowTopic
@@ -95,7 +96,7 @@ def require_success(action: Action, error: Error | int, now: int) -> bool:
     """Raises ValueError. An error of Kafka that the reference lacks is a number."""
     if error is not Error.NONE:
         name = error.name if isinstance(error, Error) else f"error {error}"
-        raise ValueError(f"{action.name} is not possible at {now:,} ms: the response is {name}")
+        raise ImpossibleStep(f"{action.name} is not possible at {now:,} ms: the response is {name}")
     return True
 
 

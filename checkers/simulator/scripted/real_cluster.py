@@ -11,6 +11,7 @@ from logproof.checkers.simulator.story.whole_run import WholeRun
 class RealCluster(ABC):
     """Its run can be told and drawn, but only its test can repeat it."""
 
+    is_on_kafka = True
     failure: str | None = None
     """The first line of the error that has ended the test, if one has."""
 

@@ -32,6 +32,7 @@ KINDS: Final[Mapping[str, type]] = {
     "consumer": ConsumerSettings,
     "group": GroupSettings,
 }
+OF_TRANSACTIONS: Final = "is_transactional", "transactional_id"
 MS_PER_MINUTE: Final = 60_000
 OF_CONSUMERS_IN_THE_GROUP: Final = (
     "session_timeout_ms", "heartbeat_interval_ms", "max_poll_interval_ms", "max_poll_records", "enable_auto_commit",
@@ -132,8 +133,12 @@ def is_of_users(topic: Topic, cluster: BrokerSettings) -> bool:
 
 def find_field(argument: str, name: object) -> tuple[str, str]:
     """The part that has a setting, and the name of its field there."""
-    known = {field: (argument, field) for field, _ in hints_of(KINDS[argument])} | dict(MOVED[argument])
+    fields = (field for field, _ in hints_of(KINDS[argument]) if field not in OF_TRANSACTIONS)
+    known = {field: (argument, field) for field in fields} | dict(MOVED[argument])
     spelled = str(name).replace(".", "_")
+    if spelled in OF_TRANSACTIONS:
+        advice = "the producers of `send` begin no transactions; for processors that do, pass transactions=2"
+        raise ValueError(f"{argument}_settings: there is no setting {name!r}: {advice}")
     if spelled in known:
         return known[spelled]
     elsewhere = [part for part, kind in KINDS.items() if spelled in (*dict(hints_of(kind)), *MOVED[part])]

@@ -1,7 +1,7 @@
 """Runs a test that is written with `start_cluster` under a given sequence of faults.
 
 The test needs no change for that. Its faults begin at the points of `fault_points`, from when the cluster has started.
-Under faults, what the test expects may not come true. So by default, a failed assertion or wait only ends it early.
+Under faults, what the test expects may not come true. So in a scene, a failed assertion or wait only ends it early.
 Then the run is healed, and the specs and the checkers of histories judge it.
 """
 
@@ -15,7 +15,7 @@ from logproof.checkers.search.fault_sequences import Faults
 from logproof.checkers.simulator.check import Checks
 from logproof.checkers.simulator.scenario import ALL_CHECKS
 from logproof.checkers.simulator.scripted.cluster import DIRECTOR, ScriptedCluster
-from logproof.checkers.simulator.scripted.failures import is_impossible_step
+from logproof.checkers.simulator.scripted.failures import ImpossibleStep
 from logproof.checkers.simulator.scripted.fault_points import FaultPoints
 from logproof.model.deployment import System
 
@@ -74,7 +74,7 @@ class RunUnderFaults:
         try:
             test()
         except UNMET_EXPECTATIONS as error:
-            if not hasattr(self, "points") or (self.counts_assertions and not is_impossible_step(error)):
+            if not hasattr(self, "points") or (self.counts_assertions and not isinstance(error, ImpossibleStep)):
                 raise
             self.unmet = error
         finally:
@@ -104,8 +104,8 @@ class RunUnderFaults:
                 return  # a violation or an error has ended the run
 
     def heal(self) -> None:
-        """End the faults, let the late messages arrive, and let the cluster converge."""
-        if self.is_healed:
+        """End the faults, let the late messages arrive, and let the cluster converge. Later steps need that again."""
+        if self.is_healed and self.cluster.is_checked_whole:
             return
         self.is_healed = True
         self.cluster.end_faults()

@@ -3,32 +3,42 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from functools import partial
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.host.places import calling_line
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.actions import Action
+from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.run import Role
 from logproof.systems.nodes.aiming import start_plans
 from logproof.systems.nodes.disks import Disks
-from logproof.systems.nodes.faults import Faults, require_supported, usual_faults
+from logproof.systems.nodes.exceptions import Exceptions
+from logproof.systems.nodes.faults import USUAL_FAULTS, Faults, require_supported, usual_faults
 from logproof.systems.nodes.process import Node
+from logproof.systems.recorded_files.outside import Names, resolve_names
 
 
 class Nodes:
     """Your asyncio programs as nodes of a simulated network. They reach each other by TCP, at ports of 127.0.0.1."""
 
-    def __init__(self, faults: Faults, disks: Disks, choices: Choices) -> None:
+    def __init__(self, faults: Faults, disks: Disks, choices: Choices, exceptions: Exceptions) -> None:
         """Each run of a test with `@pytest.mark.interleave` makes its own."""
         self._faults = faults
         self._disks = disks
         self._choices = choices
+        self._exceptions = exceptions
 
-    def start(self, name: str, main: Callable[[Node], Awaitable[object]], role: Role = Role.BROKERS) -> Node:
+    def start(
+        self, name: str, main: Callable[[Node], Awaitable[object]], role: Role = Role.BROKERS, *, outside: Names = ()
+    ) -> Node:
         """Start a node, which runs `await main(node)`, now and after each crash.
 
-        All tasks, servers and connections that `main` creates belong to the node. An exception that ends `main` fails
-        the test. Faults can name all nodes of a `role`.
+        All tasks, servers and connections that `main` creates belong to the node. An exception that nobody handles in
+        one of them fails the test. Faults can name all nodes of a `role`.
+
+        If the node changes a file outside its folder, a crash that loses data has no verdict. `outside` names such
+        files or folders that have no state, such as those of a logger.
         """
         __tracebackhide__ = True
         nodes = self._faults.nodes
@@ -38,30 +48,43 @@ class Nodes:
             getattr(main, "close", lambda: None)()  # a coroutine would warn that it was never awaited
             raise UserError(f"node {name!r}: give the async function itself, so that it can be called after a crash")
         node = Node(str(name), len(nodes), role, main, partial(self._disks.folder_of, len(nodes)))
+        node._outside = resolve_names(outside)
         nodes.append(node)
         self._faults.launch(node)
         return node
 
-    def inject(self, *faults: Action, every_ms: int = 1000) -> None:
+    def inject(self, *faults: Action, every_ms: int = 1000, must_strike: bool = True) -> None:
         """Let faults strike as their `when` says, until `heal`. They are those of `logproof.simulator`.
 
         Without any, the seed chooses kinds of faults, of which one strikes some node about every `every_ms`, and lasts
         up to three times as long. If the nodes log steps, half of the seeds aim faults at the contracts' situations.
+
+        A test has no verdict if a fault strikes in none of its runs, unless `must_strike` is False.
         """
         __tracebackhide__ = True
         if type(every_ms) is not int or every_ms < 1:
             raise UserError(f"inject(every_ms={every_ms!r}): must be an integer from 1")
         if not faults and self._faults.runner is None and self._choices.in_turn((0, 1), "aims faults"):
             start_plans(self._faults, self._choices, every_ms)
-        for fault in faults or usual_faults(self._choices, every_ms):
+        if not faults:
+            name = USUAL_FAULTS if must_strike else None
+            self._faults.note_attempt(name, has_struck=False)
+            for fault in usual_faults(self._choices, every_ms):
+                self._faults.arm(fault, self, name, is_usual=True)
+        for number, fault in enumerate(faults, 1):
             require_supported(fault)
-            self._faults.arm(fault, self, is_usual=not faults)
+            name = f"fault {number} of {calling_line() or 'nodes.inject'}"
+            self._faults.arm(fault, self, name if must_strike else None)
 
-    def apply(self, fault: Action) -> bool:
-        """Let a fault strike now, whatever its `when` says. Returns False if there is nothing for it to hit."""
+    def apply(self, fault: Action, *, must_strike: bool = True) -> bool:
+        """Let a fault strike now, whatever its `when` says. Returns False if there is nothing for it to hit.
+
+        A test has no verdict if this line of it never hits anything, unless `must_strike` is False.
+        """
         __tracebackhide__ = True
         require_supported(fault)
-        return self._faults.apply(fault)
+        name = f"the fault of {calling_line() or 'nodes.apply'}" if must_strike else None
+        return self._faults.striker(fault, name)(replace(fault, when=At(0)))
 
     def heal(self) -> None:
         """End all faults: crashed nodes start, paused ones go on, and the network is whole. No more faults strike."""
@@ -70,8 +93,9 @@ class Nodes:
     def assert_no_exceptions(self) -> None:
         """Raise the first exception that nobody has handled in a task, a callback or a thread of a node.
 
-        Without this call, such exceptions are only printed, as a real process would log them and go on.
+        The end of each run does that too, but it excuses a broken connection that has ended only its own handler, or a
+        task in `gather` or `wait`.
         """
         __tracebackhide__ = True
-        for raised in self._faults.exceptions.unhandled():
-            raise raised.error
+        if (error := self._exceptions.take_first_of_nodes()) is not None:
+            raise error

@@ -13,10 +13,12 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Final, Self, TypeVar
 
+from logproof.checkers.host.begun import End, Judges, begin
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.excuses import collect_excuses
 from logproof.checkers.results.printable import printable
+from logproof.checkers.results.truth import true_if_holds
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.story import describe_violation
@@ -38,6 +40,7 @@ from logproof.checkers.simulator.scripted.failures import (
     gets_story_at_once,
     lacks_story,
     summary_of_failure,
+    unprovoked_failures,
 )
 from logproof.checkers.simulator.scripted.held_requests import Wanted
 from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
@@ -73,7 +76,8 @@ INSIDE_THE_REFERENCE: Final = frozenset({"state", "scheduler", "checks", "scenar
 class ClusterOnKafka(RealCluster):
     """One test's controllers, brokers and Java clients."""
 
-    def __init__(self, run: KafkaRun) -> None:
+    def __init__(self, run: KafkaRun, *, sends_may_fail: bool = False) -> None:
+        self._sends_may_fail = sends_may_fail
         self._current: KafkaRun | None = run
         self._calls = ApplicationCalls(run)
         self._late_members = list[int]()
@@ -92,6 +96,15 @@ class ClusterOnKafka(RealCluster):
         """What the judge has found, each with the finding that explains it, if any."""
         self.excuses: dict[str, bool] = {}
         """For each assumption that could apply, whether it has kept something from the judge."""
+        self._judges: Judges = {}
+        self._is_concluded = False
+        """Whether the test has got the verdict, or needs none."""
+        self._has_ended_with_test = False
+        """Whether the `with` of a fixture would only repeat what the end of a test has done."""
+        self._late_failure: RunDoesNotHold | None = None
+        """What was found when the next cluster took the place of this one."""
+        self._idle_producers: list[int] | None = None
+        """Those whose sends had all failed when the test first disturbed the cluster."""
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_") or not (name in INSIDE_THE_REFERENCE or hasattr(ScriptedCluster, name)):
@@ -129,9 +142,11 @@ class ClusterOnKafka(RealCluster):
             self.run_until(lambda: "ready" in run.applications.phases.values())
         run.sleep(WARM_UP_MS)
         run.note(STARTED)
+        self._judges = begin(self._judge)
 
     def close(self) -> None:
         """Kill all processes, so that the JVM can take the next cluster. This completes `digest`."""
+        self._is_concluded = True
         if self._current is not None:
             run = self._current
             self._current = None
@@ -148,14 +163,37 @@ class ClusterOnKafka(RealCluster):
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: TracebackType | None) -> None:
         __tracebackhide__ = True
-        if not self.is_directed:
+        if not self.is_directed and not (self._is_concluded and self._has_ended_with_test):
             self.finish(error)
+
+    def _judge(self, end: End) -> None:
+        """Only a healed run can be judged, so that of a shared fixture has to wait for the fixture's end."""
+        __tracebackhide__ = True
+        if self.is_directed or end in (End.OF_ONE_USER, End.WITHOUT_PASS):
+            return
+        failure, self._late_failure = self._late_failure, None
+        if failure is not None:
+            raise failure
+        if not self._is_concluded:
+            self._has_ended_with_test = True
+            self.finish(None)
+
+    def give_way(self) -> None:
+        """The next cluster needs the JVM. If a test has yet to judge this one, that is done now."""
+        if not self._is_concluded and not self.is_directed and self._judge in self._judges:
+            self._has_ended_with_test = True
+            try:
+                self.finish(None)
+            except RunDoesNotHold as failure:
+                self._late_failure = failure
+        self.close()
 
     def finish(self, error: BaseException | None) -> None:
         __tracebackhide__ = True
         if error is None:
+            self._is_concluded = True
             self.heal()
-            if self.symptoms:
+            if self.symptoms or self._find_gaps():
                 raise RunDoesNotHold(f"{self.explain()}\n{self._keep_log()}")
             if excuses := [name for name, has_excused in self.excuses.items() if has_excused]:
                 ON_RESULT.get()(f"the judge has left out what breaks the assumption {', '.join(excuses)}")
@@ -193,11 +231,31 @@ class ClusterOnKafka(RealCluster):
     def violation(self) -> Violation | None:
         if self.healed_ms is None:
             raise NotOnKafka("a run is judged only at its end; call `heal` first")
+        self._is_concluded |= bool(self.symptoms)
         return self.symptoms[0].violation if self.symptoms else None
 
     @property
+    @true_if_holds
     def verdict(self) -> VerdictName:
-        return "holds" if self.violation is None else "violated"
+        if self.violation is not None:
+            return "violated"
+        self._is_concluded = True
+        return "unknown" if self._find_gaps() else "holds"
+
+    def _note_disturbance(self) -> None:
+        if self._idle_producers is None:
+            self._idle_producers = self._find_idle_producers()
+
+    def _find_idle_producers(self) -> list[int]:
+        """The producers, if a send has its outcome and none was acknowledged."""
+        applications = self.kafka_run.applications
+        has_outcome = len(applications.sent) > sum(map(self.pending_sends, self.producers))
+        return self.producers if has_outcome and not applications.acknowledged else []
+
+    def _find_gaps(self) -> list[str]:
+        if self._sends_may_fail or self.is_directed or self._idle_producers == []:
+            return []
+        return [f"unknown: {unprovoked_failures(node, '')}" for node in self._find_idle_producers()]
 
     def _describe_symptoms(self) -> Iterator[str]:
         for symptom in self.symptoms:
@@ -205,7 +263,7 @@ class ClusterOnKafka(RealCluster):
             yield f"  finding:    {symptom.finding or 'none'}"
 
     def explain(self) -> str:
-        return "\n".join((*self._describe_symptoms(), self.describe_run()))
+        return "\n".join((*self._describe_symptoms(), *self._find_gaps(), self.describe_run()))
 
     def describe_run(self) -> str:
         return "\n".join(describe_run(self.kafka_run))
@@ -265,6 +323,8 @@ class ClusterOnKafka(RealCluster):
     @checks_types
     def apply(self, action: Action) -> bool:
         self.note(f"the test: {action.name}")
+        if not isinstance(action, Send):
+            self._note_disturbance()
         if not apply_action(self._unhealed_run(), action):
             raise ValueError(f"{action.name} is not possible at {self.now:,} ms")
         return True
@@ -358,6 +418,7 @@ class ClusterOnKafka(RealCluster):
         run = self._unhealed_run()
         wanted = Wanted(api, sender, receiver, is_response=response)
         run.nodes_of(tuple(node for node in (sender, receiver) if node is not None))  # raises for an unknown node
+        self._note_disturbance()
         return hold_message(run, wanted, self.wait_ms if within_ms is None else within_ms)
 
     def fetch_offsets(self) -> dict[str, int]:

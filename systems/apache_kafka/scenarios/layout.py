@@ -79,7 +79,7 @@ class Layout:
 
     def __init__(self, setup: Setup, release: tuple[int, ...], *, assigns_at_once: bool = True) -> None:
         """Raises NotOnKafka."""
-        system, seed, _, self.is_by_hand, _ = setup
+        system, seed, _, self.is_by_hand, *_ = setup
         of_servers = settings.of_servers(system.cluster, assigns_at_once=assigns_at_once)
         self.system = system
         self.reference = Simulation(Scenario(system, checks=()), seed).state

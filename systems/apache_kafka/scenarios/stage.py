@@ -37,7 +37,7 @@ class Stage:
         layout = Layout(setup, self.servers.release, assigns_at_once=assigns_at_once)
         self._clear()
         try:
-            self.cluster = ClusterOnKafka(KafkaRun(self.servers, layout))
+            self.cluster = ClusterOnKafka(KafkaRun(self.servers, layout), sends_may_fail=setup.sends_may_fail)
             self.cluster.start(setup.late_members)
         except (NoVerdict, TimeoutError) as reason:
             story = "" if self.cluster is None else f"\n{self.cluster.describe_run()}"
@@ -47,7 +47,7 @@ class Stage:
     def _clear(self) -> None:
         if self.cluster is not None:
             with suppress(NoVerdict):
-                self.cluster.close()
+                self.cluster.give_way()
                 self._is_clean = True
         if not self._is_clean:
             self.servers.renew()

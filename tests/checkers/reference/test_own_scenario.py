@@ -96,33 +96,25 @@ def expect_no_loss(acks):
 
 @pytest.mark.ignores_notes
 def test_an_assertion_that_counts_judges_the_healed_cluster(capsys):
-    under_all_faults(assert_under_faults=True)(expect_no_loss)(acks="all")
+    under_all_faults()(expect_no_loss)(acks="all")
     assert re.fullmatch(r"holds under all \d+ single faults\n", "".join(capsys.readouterr()))
     with pytest.raises(
-        AssertionError, match=r"(?s)logproof replay .*the test fails with the faults: (kill|power|move)"
+        AssertionError,
+        match=r"(?s)logproof replay .*the test fails with the faults: (kill|power|move).*assert_under_faults=False",
     ):
-        under_all_faults(assert_under_faults=True)(expect_no_loss)(acks=1)
+        under_all_faults()(expect_no_loss)(acks=1)
 
 
 @pytest.mark.ignores_notes
-@pytest.mark.parametrize(
-    ("counts", "line"),
-    [
-        (
-            None,
-            r"^but an assertion has failed in \d+ of the 10 runs .*, first: assert .*assert_under_faults=True",
-        ),
-        (False, r"^its assertions don't count under faults, and have failed in \d+ of 10 runs$"),
-    ],
-)
-def test_the_line_of_a_pass_counts_the_assertions_that_have_failed(counts, line, capsys):
-    under_all_faults(assert_under_faults=counts, runs_max=10)(expect_no_loss)(acks=1)
+def test_the_line_of_a_pass_counts_the_assertions_that_were_left_out(capsys):
+    under_all_faults(assert_under_faults=False, runs_max=10)(expect_no_loss)(acks=1)
+    line = r"^its assertions don't count under faults, and have failed in \d+ of 10 runs$"
     assert re.search(line, capsys.readouterr().err)
 
 
 @pytest.mark.ignores_notes
 def test_the_end_of_the_with_heals_also_if_assertions_do_not_count(capsys):
-    @under_all_faults(runs_max=3)
+    @under_all_faults(assert_under_faults=False, runs_max=3)
     def expect_a_healed_cluster():
         with start_cluster("orders") as cluster:
             cluster.send(wait=False)
@@ -133,17 +125,42 @@ def test_the_end_of_the_with_heals_also_if_assertions_do_not_count(capsys):
 
 
 @pytest.mark.ignores_notes
-@pytest.mark.parametrize("counts", [None, True])
-def test_a_run_with_an_impossible_step_is_counted_apart(counts, capsys):
-    @under_all_faults(assert_under_faults=counts, runs_max=10)
+def test_a_run_with_an_impossible_step_is_counted_apart(capsys):
+    @under_all_faults(runs_max=40)
+    def seek_to_the_start():
+        with start_cluster("orders", members=1, consumers=0, by_hand=True) as cluster:
+            cluster.commit(cluster.members[0], {"orders-0": 0}, wait=False)
+            cluster.run_for(5)
+            with cluster.without_faults():
+                cluster.seek(cluster.members[0], "orders-0", 0)
+
+    seek_to_the_start()
+    assert re.match(
+        r"\d+ of the \d+ runs with faults ended early, .*: ImpossibleStep: consumer", capsys.readouterr().err
+    )
+
+
+def test_a_wrong_argument_that_a_fault_causes_is_an_error_of_the_test():
+    @under_all_faults(runs_max=10)
     def look_at_a_replica():
         with start_cluster("orders", consumers=0) as cluster:
             cluster.send(wait=False)
             cluster.run_for(5)
             cluster.replica(0 if cluster.partition().leader == 0 else 99)
 
-    look_at_a_replica()
-    assert re.match(r"\d of the 10 runs with faults ended early, .*: ValueError: broker 99", capsys.readouterr().err)
+    with pytest.raises(ValueError, match="broker 99"):
+        look_at_a_replica()
+
+
+@pytest.mark.ignores_notes
+def test_steps_after_the_with_are_healed_and_judged_under_faults_too():
+    @under_all_faults(runs_max=3)
+    def go_on():
+        with start_cluster("orders") as cluster:
+            cluster.send()
+        cluster.send()
+
+    go_on()
 
 
 def wait_in_vain(cluster):
@@ -174,7 +191,7 @@ def call_fail(cluster):
 )
 @pytest.mark.parametrize("bounds", [{"delays": 0, "faults": 1}, {"delays": 1}])
 def test_any_error_fails_with_its_cause_its_story_and_its_run(step, kind, bounds):
-    @under_all_orders(**bounds, assert_under_faults=True)
+    @under_all_orders(**bounds)
     def expect_a_quick_follower():
         with start_cluster("orders", acks=1, consumers=0) as cluster:
             cluster.send()
@@ -183,6 +200,6 @@ def test_any_error_fails_with_its_cause_its_story_and_its_run(step, kind, bounds
 
     with pytest.raises(kind) as raised:
         expect_a_quick_follower()
-    story, cause = raised.value.__notes__
+    story, cause, *_advice = raised.value.__notes__
     assert re.search("(?s)the test: Send.*logproof replay ", story)
     assert cause.startswith(("the test fails with the faults: ", "the test fails in another order"))

@@ -110,11 +110,11 @@ def test_a_second_crash_finds_a_recovery_that_is_not_safe(disk: CrashingDisk) ->
         done.touch()
 
     data.touch()
-    disk.assert_survives(program, recover)
+    disk.assert_survives(program, recover, during_recovery=False)
     data.write_bytes(b"")
     done.unlink()
     with pytest.raises(AssertionError) as failed:
-        disk.assert_survives(program, recover, during_recovery=True)
+        disk.assert_survives(program, recover)
     notes = "\n".join(failed.value.__notes__)
     assert re.findall("during change .|→.*", notes) == [
         "during change 1",
@@ -122,6 +122,37 @@ def test_a_second_crash_finds_a_recovery_that_is_not_safe(disk: CrashingDisk) ->
         "during change 3",
         "→   3 create done",
     ]
+
+
+def test_a_recovery_that_writes_the_same_bytes_in_place_is_crashed(disk):
+    log = disk.folder / "log"
+    log.write_bytes(b"a")
+
+    def recover(_):
+        assert log.read_bytes() == b"a"
+        log.write_bytes(b"a")
+
+    with pytest.raises(AssertionError, match="during_recovery=False leaves that out"):
+        disk.assert_survives((disk.folder / "other").touch, recover)
+
+
+def test_a_file_outside_the_folder_prevents_a_verdict_unless_it_has_no_state(disk, tmp_path):
+    elsewhere = tmp_path / "elsewhere"
+
+    def program():
+        elsewhere.write_text("never flushed")
+        Path(os.devnull).write_text("x")
+        (disk.folder / "file").touch()
+
+    def check(_):
+        os.listdir(disk.folder)  # noqa: PTH208
+
+    with pytest.raises(UserError, match=r"no verdict: the program changes \S+elsewhere, which no crash reaches"):
+        disk.assert_survives(program, check)
+    (disk.folder / "file").unlink()
+    disk.assert_survives(program, check, outside=elsewhere)
+    with pytest.raises(UserError, match="outside=5: must be a path"):
+        disk.assert_survives(program, check, outside=5)
 
 
 def test_the_bytes_that_differ_are_shown(disk: CrashingDisk) -> None:
@@ -264,12 +295,12 @@ def crash_reference_log(disk: CrashingDisk, **options: bool) -> tuple[int, int]:
 
 
 def test_the_reference_log_survives_on_real_files(disk: CrashingDisk) -> None:
-    assert crash_reference_log(disk, journaled=True) == (50, 14)
+    assert crash_reference_log(disk, journaled=True, during_recovery=False) == (50, 14)
 
 
 @pytest.mark.deep
 def test_the_reference_log_survives_two_crashes_on_real_files(disk: CrashingDisk) -> None:
-    assert crash_reference_log(disk, during_recovery=True) == (461, 1413)
+    assert crash_reference_log(disk) == (461, 1413)
 
 
 @pytest.mark.parametrize(

@@ -1,10 +1,12 @@
 """A class in step with a spec that says how it refuses a step, or takes steps by itself."""
 
+import re
+from contextlib import nullcontext
+
 import pytest
 from hypothesis import Phase, settings
 
 import logproof
-from logproof.testing.notes import take_notes
 from tests.systems.traces.toys import LEASE, MAIL
 
 
@@ -96,14 +98,21 @@ def test_a_refused_step_must_change_nothing():
         logproof.assert_in_step(LEASE, Sloppy, length=1, clients=2)
 
 
-def test_without_a_way_to_refuse_the_result_says_so():
+def test_without_a_way_to_refuse_there_is_no_verdict():
     class Silent:
         def __init__(self):
             store = Store()
             self.acquire, self.expire, self.write, self.state = store.acquire, store.expire, store.write, store.state
 
-    note = logproof.assert_in_step(LEASE, Silent, length=2, clients=2).note
-    assert (note.startswith("the guards of lease were not examined"), take_notes()) == (True, [note])
+    reason = r"no verdict: the guards of lease were not examined: it refuses steps such as .*check_guards=False"
+    with pytest.raises(AssertionError, match=reason):
+        logproof.assert_in_step(LEASE, Silent, length=2, clients=2)
+    assert re.match(reason, logproof.assert_in_step(LEASE, Silent, length=2, check_guards=False, clients=2).note)
+    for check_guards in (True, False):
+        case = logproof.state_machine(LEASE, Silent, check_guards=check_guards, clients=2).TestCase
+        case.settings = settings(case.settings, max_examples=10, derandomize=True, deadline=None)
+        with pytest.raises(AssertionError, match=reason) if check_guards else nullcontext():
+            case().runTest()
 
 
 def test_a_full_container_is_a_bound_and_no_guard():

@@ -78,7 +78,7 @@ class OwnTeam:
 
 
 def test_values_are_those_of_python() -> None:
-    assert logproof.assert_in_step(SPEC, OwnTeam, length=3).programs == 64
+    assert logproof.assert_in_step(SPEC, OwnTeam, length=3, check_guards=False).programs == 64
 
 
 def wrong(**members: Any) -> Callable[[], object]:
@@ -150,14 +150,17 @@ def test_coroutines_are_awaited(*, within_loop: bool) -> None:
 
     def test() -> None:
         AsyncTeam.ended = 0
-        assert (logproof.assert_in_step(SPEC, right, length=2).programs, AsyncTeam.ended) == (16, 1 + 4 + 16)
+        assert (logproof.assert_in_step(SPEC, right, length=2, check_guards=False).programs, AsyncTeam.ended) == (
+            16,
+            1 + 4 + 16,
+        )
         pasted = (
             r"(?s)async def test_.*system = await forgetful\(\)\n    await system.join.*assert \(await system.state"
         )
         with pytest.raises(AssertionError, match=pasted):
             logproof.assert_in_step(SPEC, forgetful, length=2)
         few = settings(max_examples=3, stateful_step_count=5, database=None, deadline=None, phases=[Phase.generate])
-        run_state_machine_as_test(logproof.state_machine(SPEC, right), settings=few)
+        run_state_machine_as_test(logproof.state_machine(SPEC, right, check_guards=False), settings=few)
 
     async def async_test() -> None:
         test()

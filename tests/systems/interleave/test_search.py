@@ -269,8 +269,8 @@ async def test_ends_early(nodes):
 """
 
 
-def test_a_fault_of_nodes_that_never_strikes_gives_a_warning(pytester):
+def test_a_fault_of_nodes_that_never_strikes_prevents_a_verdict(pytester):
     pytester.makepyfile(NEVER_STRIKES)
-    result = pytester.runpytest(*OPTIONS, "-W", "default")
-    result.assert_outcomes(passed=1)
-    result.stdout.fnmatch_lines(["*nodes.inject: Pause number 2, Kill never struck in 3 seeds; check `when`*"])
+    result = pytester.runpytest(*OPTIONS)
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*no verdict: this never struck in 3 seeds:", "*fault 2 of *", "*must_strike=False*"])

@@ -5,6 +5,7 @@ import http.server
 import itertools
 import queue
 import sqlite3
+import sys
 import threading
 import time  # noqa: TID251 - the virtual clock is under test
 from concurrent.futures import ThreadPoolExecutor
@@ -191,6 +192,26 @@ def test_wrong_threads_fail_with_their_lines(pytester, program, line):
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines([line])
     result.stdout.no_fnmatch_line("*no verdict*")
+
+
+def test_a_lost_update_is_found_while_a_tool_for_coverage_traces_the_threads(pytester):
+    lines = set()
+
+    def trace(frame, _event, _argument):
+        sys.settrace(trace)  # as coverage.py does
+        lines.add((frame.f_code.co_name, frame.f_lineno))
+        return trace if frame.f_code.co_name == "add" else None
+
+    pytester.makepyfile(test_it=LOST_UPDATE)
+    before = threading.gettrace()
+    threading.settrace(trace)
+    try:
+        result = pytester.runpytest(*OPTIONS)
+    finally:
+        threading.settrace(before)
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*assert [[]1[]] == [[]2[]]*"])
+    assert lines >= {("add", 7), ("add", 8)}
 
 
 EARLY_LOCKS = """

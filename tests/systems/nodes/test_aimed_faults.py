@@ -5,9 +5,9 @@ from contextlib import nullcontext
 
 import pytest
 
+from logproof.checkers.host.begun import NothingExamined
 from logproof.simulator import AnyOf, HoldMessage, Kill, Leader, OnStep, Pause
 from logproof.systems.nodes.aiming import start_plans
-from logproof.testing.recorded_history import NothingExamined
 from tests.systems.nodes.small_raft import NODES, Replica, call, serve
 
 pytestmark = pytest.mark.ignores_notes

@@ -13,13 +13,13 @@ from threading import Thread
 
 import pytest
 
+from logproof.checkers.host.begun import NothingExamined
 from logproof.checkers.host.clock import now, sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.main import main
 from logproof.simulator import AnyOf, At, Every, Isolate, Kill, Leader, Network, OnStep, Pause, Role
 from logproof.systems.processes.fixture import Processes
 from logproof.testing import notes
-from logproof.testing.recorded_history import NothingExamined
 from tests.command_line import heed_ctrl_c
 from tests.systems.processes import node
 from tests.systems.processes.node import read, send

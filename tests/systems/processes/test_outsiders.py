@@ -9,9 +9,9 @@ from contextlib import suppress
 
 import pytest
 
+from logproof.checkers.host.begun import NothingExamined
 from logproof.simulator import Kill, Pause
 from logproof.testing import notes
-from logproof.testing.recorded_history import NothingExamined
 from tests.systems.processes.node import read, send
 from tests.systems.processes.rigs import FRONT, LOGGING_FRONT, STORE, kill_and_require_durability, python, start_store
 from tests.systems.processes.test_fixture import COMMAND, run_until

@@ -4,10 +4,10 @@ import sys
 
 import pytest
 
+from logproof.checkers.host.begun import NothingExamined
 from logproof.simulator import Kill
 from logproof.systems.faults import system_calls
 from logproof.testing import notes
-from logproof.testing.recorded_history import NothingExamined
 from tests.systems.processes.node import read, send
 from tests.systems.processes.rigs import LOGGING_FRONT, STORE, kill_and_require_durability, python, start_store
 from tests.systems.processes.test_fixture import COMMAND

@@ -125,13 +125,6 @@ def test_a_wrong_call_is_explained(cluster, call, message):
         call(cluster)
 
 
-def test_a_fault_that_never_happened_is_told(tmp_path):
-    cluster = KafkaCluster(tmp_path / "history.jsonl")
-    cluster.lose_next_response("OffsetCommit")
-    with pytest.warns(UserWarning, match="no OffsetCommit came"):
-        cluster.close(keep=False)
-
-
 def test_a_batch_without_a_max_timestamp_gets_one(cluster):
     client = Client(cluster.bootstrap_servers, "t")
     client.produce(encode(Batch(0, [Record(0, 1_000, None, b"a"), Record(1, 2_000, None, b"b")], max_timestamp=-1)))
@@ -169,11 +162,16 @@ def test_a_producer_that_is_told_that_it_is_fenced_has_its_transaction_aborted(c
     assert eventually(lambda: values(cluster)) == [b"later"]
 
 
-def test_a_rebalance_without_members_does_nothing_and_only_an_unknown_group_is_worth_a_warning():
-    with pytest.warns(UserWarning, match="there is no such group"), KafkaCluster() as cluster:
-        cluster.rebalance("g")
-
-
-def test_the_former_name_of_a_lost_response_works():
-    with pytest.warns(UserWarning, match="no Produce came"), KafkaCluster() as cluster:
-        cluster.lose_next_response("Produce")
+@pytest.mark.parametrize(
+    ("fault", "argument", "reason"),
+    [
+        (KafkaCluster.rebalance, "g", r"rebalance\('g'\) found no member"),
+        (KafkaCluster.lose_next_response, "Produce", "no Produce came"),
+        (KafkaCluster.refuse_next, "OffsetCommit", "no OffsetCommit came"),
+    ],
+)
+def test_a_fault_that_never_strikes_prevents_a_verdict(fault, argument, reason):
+    with pytest.raises(AssertionError, match=f"no verdict: {reason}.*must_strike=False"), KafkaCluster() as cluster:
+        fault(cluster, argument)
+    with KafkaCluster() as cluster:
+        fault(cluster, argument, must_strike=False)
