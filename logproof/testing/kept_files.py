@@ -9,15 +9,16 @@ from pathlib import Path
 
 UNSAFE = re.compile(r"[^\w.=+-]+")
 NAME_MAX = 120
-"""The maximum length of the name of a test in the name of a file."""
+"""How many bytes the name of a test may have in the name of a file. File systems allow 255 in all."""
 
 
 def name_of_file(test: str, ending: str) -> str:
     """The name of a file of a test, given the test's node id. Different tests have different files."""
     name = UNSAFE.sub("-", test).strip("-")
     _, _, parameters = test.removesuffix("]").partition("[")
-    if len(name) > NAME_MAX or UNSAFE.search(parameters):
-        name = f"{name[:NAME_MAX]}-{sha256(test.encode()).hexdigest()[:8]}"
+    encoded = name.encode()
+    if len(encoded) > NAME_MAX or UNSAFE.search(parameters):
+        name = f"{encoded[:NAME_MAX].decode(errors='ignore')}-{sha256(test.encode()).hexdigest()[:8]}"
     return f"{name}{ending}"
 
 
