@@ -11,7 +11,6 @@ from argparse import SUPPRESS
 from collections.abc import Callable, Sequence
 from copy import copy
 from inspect import iscoroutinefunction
-from itertools import takewhile
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, NamedTuple
@@ -121,12 +120,13 @@ def is_interleaved(item: pytest.Function) -> bool:
     return is_only_ours or (iscoroutinefunction(item.obj) and has_our_arguments)
 
 
-def let_other_fixtures_win(plugins: pytest.PytestPluginManager, our_module: str) -> None:
-    """Of the plugins' fixtures with one name, pytest takes the last. So register those of earlier plugins again."""
-    modules = [plugin for _, plugin in plugins.list_name_plugin() if isinstance(plugin, ModuleType)]
-    for module in takewhile(lambda one: one.__name__ != our_module, modules):
-        fixtures = {name: vars(module)[name] for name in FIXTURES if name in vars(module)}
-        if fixtures and not module.__name__.endswith("conftest"):
-            holder = ModuleType(f"fixtures of {module.__name__}")
-            vars(holder).update(fixtures)
-            plugins.register(holder)
+def let_other_fixtures_win(session: pytest.Session) -> None:
+    """Of the plugins' fixtures with one name, pytest takes the last. So register again each that ours would hide."""
+    holder = ModuleType("fixtures of earlier plugins")
+    for name in FIXTURES:
+        *earlier, last = session._fixturemanager.getfixturedefs(name, session) or (None,)
+        if earlier and last is not None and last.func.__module__.startswith("logproof."):
+            hidden: Any = earlier[-1]
+            declare = pytest.fixture(name=name, scope=hidden.scope, params=hidden.params, ids=hidden.ids)
+            setattr(holder, name, declare(hidden.func))
+    session.config.pluginmanager.register(holder)

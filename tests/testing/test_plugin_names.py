@@ -13,6 +13,7 @@ def pytest_addoption(parser):
     for flag in {FLAGS}:
         parser.addoption(flag, action="store_true")
 """
+REGISTERS_PLUGIN = "def pytest_addoption(pluginmanager): pluginmanager.register(Plugin())"
 SCENARIO = """
 from logproof.simulator import start_cluster
 
@@ -65,6 +66,22 @@ def test_a_project_keeps_its_own_markers_and_the_fixtures_of_its_plugins(pyteste
     pytester.makepyfile(own_plugin=f"import pytest\n{fixtures}", test_own=test)
     pytester.syspathinsert()
     run(pytester, "-p", "own_plugin").assert_outcomes(passed=1)
+
+
+@pytest.mark.parametrize(
+    "plugin",
+    [
+        "@pytest.fixture(name='history')\ndef other_name(): return 'own'",
+        "class Plugin:\n @pytest.fixture\n def history(self): return 'own'\n" + REGISTERS_PLUGIN,
+    ],
+    ids=["name", "class"],
+)
+def test_a_project_keeps_a_fixture_that_is_no_function_of_that_name(pytester, plugin):
+    pytester.makepyfile(
+        own_plugin=f"import pytest\n{plugin}", test_own="def test_own(history): assert history == 'own'"
+    )
+    pytester.syspathinsert()
+    pytester.runpytest_inprocess("-p", "own_plugin", "-p", "no:asyncio").assert_outcomes(passed=1)
 
 
 def test_a_project_may_list_our_marker_among_its_own(pytester):
