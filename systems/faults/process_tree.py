@@ -73,6 +73,27 @@ def stop_descendants(root: int) -> bool:
     return True
 
 
+def kill_session(leader: int) -> None:
+    """Kill a process that has begun a session, with all that it has started, also in other groups and sessions.
+
+    Left out: a process that has both left the session and lost its parent, as a daemon does.
+    """
+    members = []
+    for entry in PROC.glob("[0-9]*"):
+        with suppress(OSError):  # it has ended
+            if os.getsid(int(entry.name)) == leader:
+                members.append(int(entry.name))
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(leader, signal.SIGSTOP)
+    for member in members:
+        stop_descendants(member)
+    for pid in {pid for member in members for pid in (member, *descendants(member))}:
+        with suppress(ProcessLookupError, PermissionError):
+            os.kill(pid, signal.SIGKILL)
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(leader, signal.SIGKILL)
+
+
 def has_stopped(pid: int) -> bool:
     """Whether no thread of a process runs any more. After SIGSTOP, each first ends its system call."""
     threads: list[Path] = []

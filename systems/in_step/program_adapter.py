@@ -6,24 +6,26 @@ import json
 import os
 import selectors
 import shlex
-import signal
 import subprocess
 import weakref
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from functools import partial
-from tempfile import TemporaryFile
+from threading import Thread
 from typing import IO, Any, Final, NoReturn
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
+from logproof.systems.faults.process_tree import kill_session
 
 RESPONSE: Final = 'one line such as {"state": {...}} or {"refused": true, "state": {...}}'
 LINE_BYTES_MAX: Final = 1 << 24
 SHOWN_BYTES_MAX: Final = 2000
 EXIT_SECONDS: Final = 1.0
 """How long a program may take to exit once it has closed a pipe."""
+POLL_SECONDS: Final = 0.05
+"""How soon an exit is noticed if a child of the program keeps its output open."""
 
 
 def program_adapter(
@@ -102,15 +104,22 @@ class Process:
         self._name = shlex.join(command)
         self._timeout_seconds = timeout_seconds
         self._request = ""
-        self._errors = TemporaryFile()  # noqa: SIM115 - `end` closes it
         try:
             self._process = subprocess.Popen(  # noqa: S603 - the command of the user
-                command, 0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._errors, start_new_session=True
+                command,
+                0,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                start_new_session=True,
             )
         except (OSError, ValueError) as error:
-            self._errors.close()
             raise UserError(f"program_adapter: {self._name} can't be started: {error}") from None
-        self.end = weakref.finalize(self, kill, self._process, self._errors)
+        self._errors = bytearray()
+        """The end of its stderr."""
+        self._reader = Thread(target=keep_end, args=(self._process.stderr, self._errors), daemon=True)
+        self._reader.start()
+        self.end = weakref.finalize(self, kill, self._process, self._reader)
 
     def exchange(self, step: dict[str, object]) -> dict[str, Any]:
         """Write a step, and read the response. Raises AssertionError if there is no right one."""
@@ -141,11 +150,15 @@ class Process:
         deadline = now() + self._timeout_seconds
         line = bytearray()
         while not line.endswith(b"\n") and len(line) < LINE_BYTES_MAX:
-            data = self._read(deadline - now()) if now() < deadline else None
-            if not data:
+            has_exited = self._process.poll() is not None
+            data = self._read(0 if has_exited else POLL_SECONDS)
+            is_late = now() >= deadline
+            if data is None and not (has_exited or is_late):
+                continue
+            if not data or (is_late and not data.endswith(b"\n")):
                 so_far = f" (it has printed {quote_output(line)})" if line else ""
-                is_late = f"prints no whole line within {self._timeout_seconds:g} s; does it flush its output?"
-                self._fail((is_late if data is None else self._describe_exit()) + so_far)
+                slow = f"prints no whole line within {self._timeout_seconds:g} s; does it flush its output?"
+                self._fail((self._describe_exit() if has_exited or data == b"" else slow) + so_far)
             line += data
         return bytes(line)
 
@@ -158,10 +171,8 @@ class Process:
 
     def _fail(self, problem: str) -> NoReturn:
         __tracebackhide__ = True
-        size = os.fstat(self._errors.fileno()).st_size
-        errors = os.pread(self._errors.fileno(), SHOWN_BYTES_MAX, max(size - SHOWN_BYTES_MAX, 0))
         self.end()
-        lines = [f"    {printable(line)}" for line in errors.decode(errors="replace").splitlines()]
+        lines = [f"    {printable(line)}" for line in self._errors.decode(errors="replace").splitlines()]
         heading = "the end of its stderr:" if lines else "its stderr is empty"
         raise AssertionError("\n".join((f"after the line {self._request}, {self._name} {problem}", heading, *lines)))
 
@@ -178,6 +189,15 @@ def quote_output(output: bytes | bytearray) -> str:
     return repr(output[:SHOWN_BYTES_MAX].decode(errors="replace").removesuffix("\n"))
 
 
-def kill(process: subprocess.Popen[bytes], errors: IO[bytes]) -> None:
-    with process, errors, suppress(ProcessLookupError, PermissionError):  # the first closes the pipes, and waits
-        os.killpg(process.pid, signal.SIGKILL)
+def keep_end(stream: IO[bytes], end: bytearray) -> None:
+    with stream:
+        while data := stream.read(1 << 16):
+            end[:] = (end + data)[-SHOWN_BYTES_MAX:]
+
+
+def kill(process: subprocess.Popen[bytes], reader: Thread) -> None:
+    kill_session(process.pid)
+    reader.join(EXIT_SECONDS)
+    process.stderr = None  # the reader closes it
+    with process:  # this closes the other pipes, and waits
+        pass

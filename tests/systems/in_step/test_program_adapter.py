@@ -100,12 +100,15 @@ def test_hypothesis_drives_a_program():
         (f"""{INITIAL}; echo '{{"refused": "no", "state": {{"seen": [0]}}}}'; wait""", "and not one line"),
         ("""yes '{"state": {"seen": []}}'""", "one line such as"),
         ("""read line; echo '{"state": {"seen": [1]}}'; wait""", r"initially, seen is \[1\]"),
+        (f"timeout 60 sleep 60 & echo $! >> $0; sleep 0.1; {INITIAL}; exit 4", "exits with code 4"),
+        (f"setsid sleep 60 & echo $! >> $0; sleep 0.1; {INITIAL}; wait", "no whole line"),
+        ("head -c 300000 /dev/zero | tr '\\0' x >&2; echo end >&2", r"its stderr:\n    x{1996}end$"),
         ("exit 0", 'after the line {"action": "initial"}(?s:.*) exits with code 0'),
     ],
 )
 def test_a_program_that_misbehaves_fails_and_leaves_no_process(script, message, tmp_path):
     pids = tmp_path / "pids"
-    command = ["sh", "-c", f"sleep 60 >/dev/null & echo $$ $! >> {pids}; echo the reason >&2; {script}"]
+    command = ["sh", "-c", f"sleep 60 >/dev/null & echo $$ $! >> {pids}; echo the reason >&2; {script}", pids]
     with pytest.raises(AssertionError, match=message) as failure:
         assert_in_step(SPEC, program_adapter(command, timeout_seconds=0.5), length=1)
     started = list(map(int, pids.read_text().split()))
