@@ -47,10 +47,10 @@ from logproof.checkers.simulator.faults.operations import (
     ShutDown,
     TakeSnapshot,
 )
-from logproof.checkers.simulator.judged_run import Simulation
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Scenario
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
+from logproof.checkers.simulator.scripted.judged_run import Simulation
 from logproof.checkers.simulator.shrinking.explanation import explain
 from logproof.checkers.simulator.statistics.messages import Messages
 from logproof.checkers.simulator.workload import (

@@ -46,7 +46,7 @@ UNCHECKED_NUMBERS_MAX: Final = 4000
 
 
 class Simulation:
-    """A scenario and a seed. The same two give the same run, byte for byte. `judged_run` has the class for users."""
+    """A scenario and a seed. The same two give the same run, byte for byte. Users get that of `judged_run`."""
 
     def __init__(self, scenario: Scenario, seed: int = 0) -> None:
         """Begin at time 0, when no partition has a leader. Raises ValueError if the system contradicts itself."""
@@ -435,7 +435,9 @@ class Simulation:
         run = self.state
         keys = run.log_tracker.keys
         if run.deployment.processors:
-            return Recorder((*transaction_entries(run, keys), *run.notes.entries))
+            return Recorder(
+                (*transaction_entries(run.deployment, run.log_tracker, run.removals, keys), *run.notes.entries)
+            )
         seen = list(run.deployment.seen)
         if run.is_healed:
             seen.extend(read_all(run.deployment, run.log_tracker, self.now))

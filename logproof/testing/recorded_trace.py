@@ -65,10 +65,9 @@ class RecordedTrace:
             self._lines.append(line)
         self._on_step(line)
 
-    @repeated_at_the_end
+    @repeated_at_the_end  # type: ignore[arg-type]  # no bound is called `self`
     def assert_follows(  # noqa: PLR0913 - as the options of the command
         self,
-        /,
         *specs: Spec | str,
         hidden: Collection[str] = (),
         bugs: Collection[str] = (),

@@ -11,11 +11,13 @@ from collections.abc import Iterator, Mapping
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.simulator.history.clients import NEXT_PROCESS, client_entries, read_all
+from logproof.checkers.simulator.history.log_tracker import LogTracker
 from logproof.checkers.simulator.history.recorder import Entry
-from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.history.removals import Removals
 from logproof.model.client.applications import Polled
 from logproof.model.client.processor import Attempt, Supervisor
 from logproof.model.client.producer_batch import SendOutcome
+from logproof.model.deployment import Deployment
 from logproof.model.protocol import OUTPUT_TOPIC
 
 COMPLETIONS: Mapping[SendOutcome | None, Completion] = {SendOutcome.ACKNOWLEDGED: "ok", SendOutcome.FAILED: "fail"}
@@ -76,13 +78,13 @@ def report_entries(supervisor: Supervisor, keys: Mapping[int, str], inputs: list
         yield from ((position - 0.25, now, event) for event in events)
 
 
-def transaction_entries(run: Run, keys: Mapping[int, str]) -> Iterator[Entry]:
+def transaction_entries(
+    system: Deployment, log_tracker: LogTracker, removals: Removals, keys: Mapping[int, str]
+) -> Iterator[Entry]:
     """The events of processors and their reader, and of other clients in the partitions with `keys`.
 
     At last, somebody reads all inputs.
     """
-    system = run.deployment
-    log_tracker = run.log_tracker
     supervisor = system.supervisor
     assert supervisor is not None
     last = max((report.now for report in supervisor.reported), default=0)
@@ -93,4 +95,4 @@ def transaction_entries(run: Run, keys: Mapping[int, str]) -> Iterator[Entry]:
     names = {number: str(position) for number, position in log_tracker.places.items()}
     yield from report_entries(supervisor, names, list(keys.values()))
     outputs = {number: names[number] for number, place in log_tracker.places.items() if place.topic == OUTPUT_TOPIC}
-    yield from run.removals.entries({**keys, **outputs})
+    yield from removals.entries({**keys, **outputs})

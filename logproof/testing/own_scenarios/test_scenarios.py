@@ -43,7 +43,7 @@ def test_in_every_order_the_followers_have_an_acknowledged_record():
         assert cluster.replica(1).log == cluster.replica(2).log == [0]
 
 
-@under_all_faults(1, assert_under_faults=True)
+@under_all_faults(1)
 def test_no_single_fault_loses_an_acknowledged_record():
     with start_cluster("orders", acks=ACKS, consumers=0) as cluster:
         cluster.send()
