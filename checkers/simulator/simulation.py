@@ -441,8 +441,8 @@ class Simulation:
         seen = list(run.deployment.seen)
         if run.is_healed:
             seen.extend(read_all(run.deployment, run.log_tracker, self.now))
-        entries = client_entries(seen, keys, resets=run.log_tracker.resets)
-        return Recorder((*entries, *run.removals.entries(keys), *run.notes.entries))
+        entries = client_entries(seen, keys, removals=run.removals)
+        return Recorder((*entries, *run.notes.entries))
 
     def group_history(self, group_id: str = "g") -> History:
         """The polls, commits, fetches of offsets and assignments of a group's members, for `logproof.check_history`.

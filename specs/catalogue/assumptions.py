@@ -70,7 +70,8 @@ RESET_TO_EARLIEST: Final = Assumption(
 RISING_RESETS: Final = Assumption(
     "rising_resets",
     "With auto.offset.reset=latest, no former leader tells a member that the log ends earlier than a member was told "
-    "before, and no application seeks. Otherwise the group can commit a lower offset.",
+    "before, no member is reset from a removed offset to an earlier one, and no application seeks. Otherwise the "
+    "group can commit a lower offset.",
     share_max=0.1,
 )
 INPUTS_OUTLAST_THEIR_READER: Final = Assumption(

@@ -13,9 +13,10 @@ from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES
 from logproof.checkers.simulator.bugs import NO_BUGS, bugs_of
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client import events as clients
 from logproof.model.cluster import events
-from logproof.simulator import Isolate, Network, Pause, Role, Scenario, Simulation, Stop
+from logproof.simulator import Isolate, Network, Pause, Role, Scenario, Stop
 from tests.guarantees.driving import gate_settings, with_gate_seed
 
 BROKERS = 3

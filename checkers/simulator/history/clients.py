@@ -11,25 +11,23 @@ Left out: polls that return nothing.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.simulator.history.log_tracker import LogTracker, read_log
 from logproof.checkers.simulator.history.recorder import Entry
+from logproof.checkers.simulator.history.removals import Removals
 from logproof.model.client.applications import Delivered, Polled, Sent
 from logproof.model.client.fetcher import Records
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.deployment import Deployment
 
 Seen = Sent | Delivered | Polled
-Resets = Mapping[int, Sequence[tuple[int, int]]]
-"""As in `LogTracker.resets`."""
 NEXT_READER = 1 << 30
 """Added to a consumer's process number once per partition. Its requests overlap, so each partition needs a process."""
 NEXT_PROCESS = 1000
-"""Added to a producer's process number after an unknown outcome, and to a consumer's after a seek."""
+"""Added to a producer's process number after an unknown outcome, and to a consumer's after a seek or a reset."""
 
 
 class Operation:
@@ -70,25 +68,6 @@ class Operation:
         return Event(type_, self.process, "send", value, ", ".join(dict.fromkeys(self.errors)) or None)
 
 
-class Jumps:
-    """Counts how often auto.offset.reset=latest has moved a consumer ahead, after the log had lost its position."""
-
-    def __init__(self, resets: Resets) -> None:
-        self._resets = resets
-        self._positions: dict[tuple[int, int], int] = {}
-        self._counts = Counter[tuple[int, int]]()
-
-    def count(self, poll: Polled) -> int:
-        """The jumps of a consumer in a partition up to this poll, which follows those of the earlier calls."""
-        reader = poll.client, poll.partition
-        if poll.records and (resets := self._resets.get(poll.partition)):
-            first = poll.records[0].offset
-            position = self._positions.get(reader, first)
-            self._counts[reader] += any(client == poll.client and position < to <= first for client, to in resets)
-            self._positions[reader] = poll.records[-1].offset + 1
-        return self._counts[reader]
-
-
 def partitions_by_ticket(seen: Sequence[Seen], others: Iterable[Records]) -> dict[int, int]:
     """The partition of each record that somebody has polled, or whose producer has got an outcome."""
     polls = (*others, *(Records(item.partition, item.records) for item in seen if isinstance(item, Polled)))
@@ -104,18 +83,20 @@ def client_entries(
     *,
     is_durable: bool = True,
     others: Iterable[Records] = (),
-    resets: Resets | None = None,
+    removals: Removals | None = None,
 ) -> Iterator[Entry]:
     """The events of the partitions that have `keys`.
 
     A poll is seen only when it ends. Its invocation is placed back at the point where its request was sent.
 
     Without `is_durable`, no acknowledgement is trusted. A record is left out if nobody knows its partition. `others`
-    are records that other applications have got. A consumer goes on as another process after one of its `resets`.
+    are records that other applications have got. With `removals`, the history has these too.
     """
+    if removals is not None:
+        yield from removals.entries(keys)
     processes: dict[int, int] = {}
     operations: dict[int, Operation] = {}
-    jumps = Jumps(resets or {})
+    resets = {} if removals is None else removals.count_resets(seen)
     homes = partitions_by_ticket(seen, others)
     default_home = 0 if len(keys) == 1 else -1  # among several partitions, nobody knows which one a record was for
     for position, item in enumerate(seen):
@@ -123,7 +104,7 @@ def client_entries(
         if isinstance(item, Polled):
             if item.partition not in keys:
                 continue
-            process += NEXT_READER * item.partition + NEXT_PROCESS * (item.seeks + jumps.count(item))
+            process += NEXT_READER * item.partition + NEXT_PROCESS * (item.seeks + resets.get(position, 0))
             records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
             request_place = item.seen_before - 0.5  # before the first item that was seen after the request
             yield request_place, item.since_ms, Event("invoke", process, "poll", [["poll"]])

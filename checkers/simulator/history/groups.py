@@ -50,14 +50,15 @@ class GroupHistory(GroupObserver):
     def __init__(self, log_tracker: LogTracker, settings: Settings, clock: Callable[[], int]) -> None:
         self.keys = log_tracker.keys
         self.topics = log_tracker.topics
+        self.expired = log_tracker.expired
         self.exact = log_tracker.exact
         self.settings = settings
         self.clock = clock
         log_tracker.on_commit.append(self.produce)
         log_tracker.on_expiry.append(self.note_removal)
         self.recorder = Recorder()
-        self.produced = set[int]()
-        """The partitions that have records in the history."""
+        self.produced: dict[int, int] = {}
+        """For each partition that has records in the history, where they end."""
         self.processed: list[tuple[int, ConsumedRecord]] = []
         """All records that applications have processed, with their partitions."""
         self.unrecorded_sends: list[tuple[int, int]] = []
@@ -66,6 +67,11 @@ class GroupHistory(GroupObserver):
         """The processes from 1 on: the client of each, and the partition that it reads, if it does not commit."""
         self.readers: dict[tuple[int, int], int] = {}
         """The process that reads a partition, by client and partition."""
+        self.positions: dict[int, int] = {}
+        """Where the last poll of each of these processes has ended."""
+        self.sent_commits = defaultdict[int, set[int]](set)
+        self.rewound = set[int]()
+        """The partitions in which a commit has gone back from a removed offset; `removals` explains how."""
         self.open_polls: dict[int, list[tuple[int, Records]]] = {}
         """The polls of each client whose records are not processed yet, with their processes."""
         self.identities: dict[int, dict[str, Json]] = {}
@@ -92,7 +98,7 @@ class GroupHistory(GroupObserver):
         if partition.id in self.exact and partition.state.topic.name in self.settings.topics:
             if partition.state.topic.is_compacted and partition.id not in self.produced:
                 self.add(compaction(self.keys[partition.id]))
-            self.produced.add(partition.id)
+            self.produced[partition.id] = batch.header.next_offset
             self.unrecorded_sends += (
                 (partition.id, offset) for offset in range(batch.header.base_offset, batch.header.next_offset)
             )
@@ -126,10 +132,26 @@ class GroupHistory(GroupObserver):
             polls = list[tuple[int, Records]]()
             self.open_polls[consumer.client] = polls
             for part in records:
-                process = self.readers[consumer.client, part.partition]
+                process = self.reader_of(consumer, part)
                 if part.partition in self.exact:
                     self.add(Event("invoke", process, "poll", [["poll"]]))
                 polls.append((process, part))
+
+    def reader_of(self, consumer: GroupMember, polled: Records) -> int:
+        """The process of a poll. It is a new one if the consumer has gone back from a removed offset."""
+        partition, records = polled
+        position = self.positions.get(self.readers[consumer.client, partition], 0)
+        if records[0].offset < position < self.expired[partition]:
+            self.seek(consumer, partition, records[0].offset)
+        process = self.readers[consumer.client, partition]
+        self.positions[process] = records[-1].offset + 1
+        return process
+
+    def note_commit(self, partition: int, offset: int) -> None:
+        earlier = self.sent_commits[partition]
+        if offset < self.expired[partition] and any(offset < one < self.expired[partition] for one in earlier):
+            self.rewound.add(partition)
+        earlier.add(offset)
 
     def process(self, consumer: GroupMember) -> None:
         """Complete the last poll."""
@@ -203,6 +225,7 @@ class GroupHistory(GroupObserver):
             commits = defaultdict[int, dict[str, Json]](dict)
             for committed in request.offsets:
                 if committed.partition in self.exact:
+                    self.note_commit(committed.partition, committed.offset)
                     generation = self.assigned_generations[client, committed.partition]
                     commits[generation][self.keys[committed.partition]] = committed.offset
             self.invocations[client, number] = []

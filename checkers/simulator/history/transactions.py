@@ -90,9 +90,9 @@ def transaction_entries(
     last = max((report.now for report in supervisor.reported), default=0)
     inputs = (records for attempt in supervisor.attempts for records in attempt.inputs)
     yield from client_entries(
-        [*system.seen, *read_all(system, log_tracker, last)], keys, others=inputs, resets=log_tracker.resets
+        [*system.seen, *read_all(system, log_tracker, last)], keys, others=inputs, removals=removals
     )
     names = {number: str(position) for number, position in log_tracker.places.items()}
     yield from report_entries(supervisor, names, list(keys.values()))
     outputs = {number: names[number] for number, place in log_tracker.places.items() if place.topic == OUTPUT_TOPIC}
-    yield from removals.entries({**keys, **outputs})
+    yield from removals.entries(outputs)

@@ -30,7 +30,7 @@ class Simulation(simulation.Simulation):
     _judges: Judges | None = None
     """Those of the test or fixture at whose end the run is judged. None while there is nothing to judge."""
     _is_known_to_fail = False
-    """Whether the test has been told of a violation."""
+    """Whether the test has been told of a violation, the error of a check, or a failed assertion in the `with`."""
     _concluded_at: int | None = None
     """How many events the run had when the end of a test last healed it, or failed for it."""
     _verdict_seen_at: int | None = None
@@ -74,9 +74,14 @@ class Simulation(simulation.Simulation):
         self._is_known_to_fail |= has_failed
         return has_failed
 
+    def _raise_error_of_check(self) -> None:
+        self._is_known_to_fail |= self.error_of_check is not None
+        super()._raise_error_of_check()
+
     @property
     def violations(self) -> list[Violation]:
         """All that has been found, without the details of refused steps. Harm comes before what is only late."""
+        self._is_known_to_fail |= self.scheduler.error is not None
         violations = super().violations
         self._is_known_to_fail |= bool(violations)
         if violations:

@@ -198,6 +198,7 @@ class ClusterOnKafka(RealCluster):
             if excuses := [name for name, has_excused in self.excuses.items() if has_excused]:
                 ON_RESULT.get()(f"the judge has left out what breaks the assumption {', '.join(excuses)}")
         elif gets_story_at_once(error):
+            self._is_concluded |= isinstance(error, AssertionError)  # if the test goes on, it has expected that
             self.add_story(error)
 
     def add_story(self, error: BaseException) -> None:

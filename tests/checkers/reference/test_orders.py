@@ -69,7 +69,7 @@ NO_AUTO = {"enable.auto.commit": False}
 
 @pytest.mark.ignores_notes
 def test_a_limit_of_runs_is_not_called_all_and_faults_come_in_each_order(capsys):
-    under_all_orders(1, faults=1, runs_max=3)(send_at_once)(2, [])
+    under_all_orders(1, faults=1, assert_under_faults=False, runs_max=3)(send_at_once)(2, [])
     first, second, third = capsys.readouterr().out.split(", and ")
     assert first == "holds under only the first 3 orders with 1 delay"
     assert second.startswith("3 of ")

@@ -9,6 +9,7 @@ from logproof.checkers.simulator.network.links import SHAPES
 from logproof.checkers.simulator.network.requests import api_of
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.events import HandleRequest
 from logproof.model.cluster import events as e
 from logproof.model.cluster.events import Restart
@@ -50,7 +51,7 @@ def situations_under(faults, seeds=SEEDS):
     system = System(Settings(4, one_partition(4, 2), fetch_size=8, replica_fetch_wait_max_ms=50))
     workload, situations = [s.Write(s.Leader("t"), when=s.Every(5))], set()
     for seed in seeds:
-        simulation = s.Simulation(
+        simulation = Simulation(
             s.Scenario(system, workload, [s.Network(), s.ElectLeader(when=OFTEN), *faults], ()), seed
         )
         for _ in range(EVENTS):
@@ -78,7 +79,7 @@ def test_a_fault_leads_to_new_situations(kind, calm, chance):
 
 def begin(*faults, **features):
     """A cluster whose producer has sent something."""
-    simulation = s.Simulation(s.Scenario(s.cluster_with(**features), [s.Send(when=s.Every(10))], faults))
+    simulation = Simulation(s.Scenario(s.cluster_with(**features), [s.Send(when=s.Every(10))], faults))
     simulation.run_for(200)
     return simulation
 
@@ -132,7 +133,7 @@ def test_a_fault_strikes_at_a_request():
 
 @pytest.mark.parametrize("fault", [s.LoseRequest(), s.DelayRequest(150), s.DelayResponse(150)], ids=str)
 def test_a_request_or_its_response_is_held_back(fault):
-    simulation = s.Simulation(
+    simulation = Simulation(
         s.Scenario(s.cluster_with(), [s.Send()], [replace(fault, when=s.OnRequest("Produce", times=1))])
     )
     simulation.run_for(100)
@@ -163,7 +164,7 @@ def test_a_commit_that_was_lost_arrives_in_a_later_generation():
 
 def events_with(recipe):
     scenario = draw_scenario(1, RunOptions("replication", recipe=recipe, size=Size(brokers=3)), ())
-    simulation = s.Simulation(scenario, 1)
+    simulation = Simulation(scenario, 1)
     simulation.run_for(8000)
     return [event for event, _ in simulation.events]
 

@@ -11,8 +11,9 @@ from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.profiles import draw_scenario, simulate
 from logproof.checkers.simulator.reproduce import Search
+from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.group.settings import Protocol
-from logproof.simulator import DeleteTopic, Every, Simulation
+from logproof.simulator import DeleteTopic, Every
 
 GROUPS = RunOptions("groups")
 

@@ -7,6 +7,7 @@ import pytest
 
 from logproof import simulator as s
 from logproof.checkers.simulator.bugs import PARTS, bugs_of, version_for
+from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story import Line, Narrative
 from logproof.checkers.simulator.story.text import story_lines
 
@@ -15,7 +16,7 @@ SENDS = (s.Send(when=s.Every(10)),)
 
 def drive(*steps, topics=(), workload=SENDS, **features):
     """Each step is a time to run for, an action, or "heal"."""
-    simulation = s.Simulation(s.Scenario(s.cluster_with(*topics, **features), workload))
+    simulation = Simulation(s.Scenario(s.cluster_with(*topics, **features), workload))
     for step in (*steps, "heal"):
         if isinstance(step, s.Action):
             simulation.apply(step)
@@ -109,7 +110,7 @@ def test_a_cluster_with_all_parts_takes_every_bug():
 @pytest.mark.parametrize("action", [s.Send(), s.Kill(s.Leader("orders")), s.Kill(s.Coordinator("g"))], ids=str)
 def test_controllers_alone_have_no_topics(action):
     with pytest.raises(TypeError, match="only controllers"):
-        s.Simulation(s.Scenario(s.QuorumSettings())).apply(action)
+        Simulation(s.Scenario(s.QuorumSettings())).apply(action)
 
 
 def test_a_story_says_why_its_times_go_back():

@@ -7,6 +7,7 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.reference.transactions.checks.transactions import Transactions
 from logproof.model.client.applications import Polled
 from logproof.simulator import Isolate, Kill, Pause, Topic, start_cluster
+from tests.command_line import logproof
 
 REMOVALS = {
     "deletion": {},
@@ -69,6 +70,10 @@ def test_the_history_of_transactions_is_judged(removal):
         pass
     (recorder,) = cluster.check(Transactions).recorders()
     assert "txn" in {event.function for _, event in recorder.events()}
+
+
+def test_a_member_that_a_new_leader_resets_to_a_removed_offset_raises_no_alarm():
+    assert logproof("simulate", "fuzzer", "aimed-faults", "--seed", 13)[0] == 0
 
 
 def play_drawn_removals(seed):

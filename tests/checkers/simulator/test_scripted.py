@@ -127,8 +127,8 @@ def deliver_to_dead_broker(cluster):
     ],
 )
 def test_a_step_that_is_not_possible_says_why(step, error, message):
-    with pytest.raises(error, match=message):
-        step(start_cluster("orders"))
+    with pytest.raises(error, match=message), start_cluster("orders") as cluster:
+        step(cluster)
 
 
 @pytest.mark.parametrize(

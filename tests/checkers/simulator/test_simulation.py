@@ -107,7 +107,7 @@ def test_a_partition_that_began_with_one_replica_in_sync_may_stay_offline_if_tha
     simulation.apply(Kill(2))
     simulation.run_for(1000)
     simulation.heal()
-    assert (simulation.violation, list(simulation.state.expected_stalls)) == (None, stalls)
+    assert (simulation.result.violation, list(simulation.state.expected_stalls)) == (None, stalls)
 
 
 @pytest.mark.parametrize(("adjust", "found"), [(replace, "it does not reach the end"), (without_starvation, None)])
@@ -166,4 +166,5 @@ def test_plain_runs_combine_every_feature_with_every_other():
 
 def test_an_action_for_zero_times_never_happens():
     sends = [Send(when=Every(10, times=30)), Send(when=Every(10, times=0, from_ms=50))]
-    assert Simulation(Scenario(cluster_with(), sends)).run().deployment.applications.tickets == 30
+    simulation = Simulation(Scenario(cluster_with(), sends)).run()
+    assert (simulation.deployment.applications.tickets, simulation.verdict) == (30, "unknown")

@@ -119,8 +119,8 @@ def test_a_second_crash_finds_a_recovery_that_is_not_safe(disk: CrashingDisk) ->
     assert re.findall("during change .|→.*", notes) == [
         "during change 1",
         "→   1 write 2 bytes at 0 to data: b'ab'",
-        "during change 3",
-        "→   3 create done",
+        "during change 2",
+        "→   2 create done",
     ]
 
 

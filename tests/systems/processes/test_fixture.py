@@ -407,7 +407,7 @@ def test_a_failure_prints_a_command_that_tries_its_seed_again(tmp_path):
     body = "processes.apply(Pause(1)); assert processes.seed != 2"
     (tmp_path / "test_own.py").write_text(OWN_TEST.format(command=COMMAND, body=body))
     output, _ = start_pytest(tmp_path).communicate()
-    assert "1 failed, 2 passed, 2 errors" in output
+    assert "3 failed in" in output
     assert "has started processes, but not checked them" in output
     assert "pytest 'test_own.py::test_own[seed2]' --processes-seed 2" in output
     (schedule,) = tmp_path.glob(".pytest_cache/d/logproof/*seed2.processes/schedule.txt")

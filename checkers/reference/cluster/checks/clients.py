@@ -155,8 +155,8 @@ class Clients(Check):
         unread = [partition for partition in keys if partition in log_tracker.deleted or not is_read]
         seen = [*system.seen, *read_all(system, log_tracker, self.run.now, unread)]
         is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
-        entries = client_entries(seen, keys, is_durable=is_durable, resets=log_tracker.resets) if keys else ()
-        yield Recorder((*entries, *self.run.removals.entries(keys)))
+        entries = client_entries(seen, keys, is_durable=is_durable, removals=self.run.removals) if keys else ()
+        yield Recorder(entries)
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         run = self.run

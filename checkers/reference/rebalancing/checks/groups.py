@@ -280,7 +280,7 @@ class GroupRules(GroupObserver):
             reason = LATE_COMMIT if has_late_commit else RESET_AGAIN
             self.run.expected_stalls[f"the offsets of group {self.group_id} in {key}"] = reason
         return frozenset(self.broken).union(
-            broken_if(is_reset_again, assumptions.RISING_RESETS),
+            broken_if(is_reset_again or not self.history.rewound.isdisjoint(partitions), assumptions.RISING_RESETS),
             broken_if(has_late_commit, assumptions.NO_LATE_COMMIT),
             broken_if(is_deleted, assumptions.TOPICS_STAY),
         )
@@ -359,8 +359,7 @@ class Groups(Check):
                 # The history checkers notice unseen records only if there is a poll.
                 if (
                     is_drained
-                    and "send" in done
-                    and any(map(self.run.log_tracker.required_records, history.produced))
+                    and any(end > history.expired[partition] for partition, end in history.produced.items())
                     and GROUPS_POLL_EVERY_RECORD.fails_if("poll" not in done, rules.broken_in(""))
                 ):
                     yield GROUPS_POLL_EVERY_RECORD.violated("no member has polled anything", Place(group=name))

@@ -89,6 +89,7 @@ def test_a_reset_without_a_cause_is_refused(monkeypatch):
     cluster.run_for(200)
     checker = checker_of(cluster, "end_to_end")
     assert checker.rule_of(checker.find_wrong_step()).clause == "END-1.processed"
+    assert cluster.has_failed()
 
 
 @pytest.mark.parametrize("offset", [1, 99])
