@@ -17,6 +17,7 @@ from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.simulator.history.log_tracker import LogTracker, read_log
 from logproof.checkers.simulator.history.recorder import Entry
+from logproof.checkers.simulator.history.removals import Removals
 from logproof.model.client.applications import Delivered, Polled, Sent
 from logproof.model.client.fetcher import Records
 from logproof.model.client.producer_batch import SendOutcome
@@ -26,7 +27,7 @@ Seen = Sent | Delivered | Polled
 NEXT_READER = 1 << 30
 """Added to a consumer's process number once per partition. Its requests overlap, so each partition needs a process."""
 NEXT_PROCESS = 1000
-"""Added to a producer's process number after an unknown outcome, and to a consumer's after a seek."""
+"""Added to a producer's process number after an unknown outcome, and to a consumer's after a seek or a reset."""
 
 
 class Operation:
@@ -77,17 +78,25 @@ def partitions_by_ticket(seen: Sequence[Seen], others: Iterable[Records]) -> dic
 
 
 def client_entries(
-    seen: Sequence[Seen], keys: Mapping[int, str], *, is_durable: bool = True, others: Iterable[Records] = ()
+    seen: Sequence[Seen],
+    keys: Mapping[int, str],
+    *,
+    is_durable: bool = True,
+    others: Iterable[Records] = (),
+    removals: Removals | None = None,
 ) -> Iterator[Entry]:
     """The events of the partitions that have `keys`.
 
     A poll is seen only when it ends. Its invocation is placed back at the point where its request was sent.
 
     Without `is_durable`, no acknowledgement is trusted. A record is left out if nobody knows its partition. `others`
-    are records that other applications have got.
+    are records that other applications have got. With `removals`, the history has these too.
     """
+    if removals is not None:
+        yield from removals.entries(keys)
     processes: dict[int, int] = {}
     operations: dict[int, Operation] = {}
+    resets = {} if removals is None else removals.count_resets(seen)
     homes = partitions_by_ticket(seen, others)
     default_home = 0 if len(keys) == 1 else -1  # among several partitions, nobody knows which one a record was for
     for position, item in enumerate(seen):
@@ -95,7 +104,7 @@ def client_entries(
         if isinstance(item, Polled):
             if item.partition not in keys:
                 continue
-            process += NEXT_READER * item.partition + NEXT_PROCESS * item.seeks
+            process += NEXT_READER * item.partition + NEXT_PROCESS * (item.seeks + resets.get(position, 0))
             records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
             request_place = item.seen_before - 0.5  # before the first item that was seen after the request
             yield request_place, item.since_ms, Event("invoke", process, "poll", [["poll"]])

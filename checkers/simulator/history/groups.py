@@ -14,13 +14,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection
-from dataclasses import replace
-from typing import Any
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.simulator.history.log_tracker import LogTracker
-from logproof.checkers.simulator.history.recorder import Entry, Recorder
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.history.removals import compaction, removal
 from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
@@ -47,16 +46,20 @@ COORDINATOR = -1
 
 
 class GroupHistory(GroupObserver):
-    """Records what happens to the consumers of a group. Records and offsets count where a partition keeps them all."""
+    """Records what happens to the consumers of a group. Records and offsets count in the `exact` partitions."""
 
     def __init__(self, log_tracker: LogTracker, settings: Settings, clock: Callable[[], int]) -> None:
         self.keys = log_tracker.keys
+        self.topics = log_tracker.topics
+        self.expired = log_tracker.expired
         self.exact = log_tracker.exact
-        """The partitions that must keep all records."""
         self.settings = settings
         self.clock = clock
         log_tracker.on_commit.append(self.produce)
+        log_tracker.on_expiry.append(self.note_removal)
         self.recorder = Recorder()
+        self.produced: dict[int, int] = {}
+        """For each partition that has records in the history, where they end."""
         self.processed: list[tuple[int, ConsumedRecord]] = []
         """All records that applications have processed, with their partitions."""
         self.unrecorded_sends: list[tuple[int, int]] = []
@@ -65,6 +68,11 @@ class GroupHistory(GroupObserver):
         """The processes from 1 on: the client of each, and the partition that it reads, if it does not commit."""
         self.readers: dict[tuple[int, int], int] = {}
         """The process that reads a partition, by client and partition."""
+        self.positions: dict[int, int] = {}
+        """Where the last poll of each of these processes has ended."""
+        self.sent_commits = defaultdict[int, set[int]](set)
+        self.rewound = set[int]()
+        """The partitions in which a commit has gone back from a removed offset; `removals` explains how."""
         self.open_polls: dict[int, list[tuple[int, Records]]] = {}
         """The polls of each client whose records are not processed yet, with their processes."""
         self.identities: dict[int, dict[str, Json]] = {}
@@ -89,9 +97,18 @@ class GroupHistory(GroupObserver):
     def produce(self, partition: Partition, batch: EncodedBatch) -> None:
         """Records are written down before anybody reads them."""
         if partition.id in self.exact and partition.state.topic.name in self.settings.topics:
+            if partition.state.topic.is_compacted and partition.id not in self.produced:
+                self.add(compaction(self.keys[partition.id]))
+            self.produced[partition.id] = batch.header.next_offset
             self.unrecorded_sends += (
                 (partition.id, offset) for offset in range(batch.header.base_offset, batch.header.next_offset)
             )
+
+    def note_removal(self, partition: int, offset: int) -> None:
+        """The group need not get the records before an offset any more."""
+        if partition in self.exact and self.topics[partition].name in self.settings.topics:
+            self.write_records()
+            self.add(removal(self.keys[partition], offset))
 
     def write_records(self) -> None:
         """Write down the records that were produced since the last time."""
@@ -117,10 +134,26 @@ class GroupHistory(GroupObserver):
             polls = list[tuple[int, Records]]()
             self.open_polls[consumer.client] = polls
             for part in records:
-                process = self.readers[consumer.client, part.partition]
+                process = self.reader_of(consumer, part)
                 if part.partition in self.exact:
                     self.add(Event("invoke", process, "poll", [["poll"]]))
                 polls.append((process, part))
+
+    def reader_of(self, consumer: GroupMember, polled: Records) -> int:
+        """The process of a poll. It is a new one if the consumer has gone back from a removed offset."""
+        partition, records = polled
+        position = self.positions.get(self.readers[consumer.client, partition], 0)
+        if records[0].offset < position < self.expired[partition]:
+            self.seek(consumer, partition, records[0].offset)
+        process = self.readers[consumer.client, partition]
+        self.positions[process] = records[-1].offset + 1
+        return process
+
+    def note_commit(self, partition: int, offset: int) -> None:
+        earlier = self.sent_commits[partition]
+        if offset < self.expired[partition] and any(offset < one < self.expired[partition] for one in earlier):
+            self.rewound.add(partition)
+        earlier.add(offset)
 
     @listener
     def process(self, consumer: GroupMember) -> None:
@@ -202,6 +235,7 @@ class GroupHistory(GroupObserver):
             commits = defaultdict[int, dict[str, Json]](dict)
             for committed in request.offsets:
                 if committed.partition in self.exact:
+                    self.note_commit(committed.partition, committed.offset)
                     generation = self.assigned_generations[client, committed.partition]
                     commits[generation][self.keys[committed.partition]] = committed.offset
             self.invocations[client, number] = []
@@ -254,29 +288,3 @@ class GroupHistory(GroupObserver):
     def recorded_offset(self, partition: int, offset: int) -> int | None:
         """A fetched offset as the history has it."""
         return self.offsets_after_removal.get(partition) if offset == NO_OFFSET else offset
-
-    def without_records_of(self, partitions: Collection[int]) -> Recorder:
-        """The history as if some partitions had never had to keep their records."""
-        if not partitions:
-            return self.recorder
-        names = {self.keys[partition] for partition in partitions}
-        left_out: set[object] = {number for number, (_, read) in enumerate(self.processes, 1) if read in partitions}
-        entries = list[Entry]()
-        for position, now, event in self.recorder.entries:
-            kept = without_keys(event, names)
-            if event.type == "invoke" and not kept.value and event.process != PRODUCER:
-                left_out.add(event.process)
-            if event.process not in left_out and (kept.value or event.process != PRODUCER):
-                entries.append((position, now, kept))
-        return Recorder(entries)
-
-
-def without_keys(event: Event, keys: Collection[str]) -> Event:
-    """A send, a commit or a fetch of offsets without some partitions. Other events stay as they are."""
-    value: Any = event.value
-    if event.function == "send":
-        return replace(event, value=[send for send in value if send[1] not in keys])
-    if event.function not in ("commit", "fetch"):
-        return event
-    kept = [key for key in value if key not in keys]
-    return replace(event, value={key: value[key] for key in kept} if isinstance(value, dict) else kept)
