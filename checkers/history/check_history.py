@@ -21,6 +21,7 @@ from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.events.completeness import declared_kinds, ignored_declarations
 from logproof.checkers.history.events.history import NIL, EventType, History, Json, Kind
+from logproof.checkers.history.findings.failure_rule import FailureRule
 from logproof.checkers.history.linearizability.all_cores import find_cores
 from logproof.checkers.history.linearizability.check import STEPS_MAX, Linearizability, check_linearizability
 from logproof.checkers.history.linearizability.models.catalogue import require_model
@@ -52,11 +53,13 @@ from logproof.checkers.history.models.model_choice import (
     LOG,
     NO_MODEL,
     OFFSETS,
+    SILENT_MODEL,
     applicable_models,
     count_uncovered_functions,
     find_silent_models,
     name_of_first,
     operation_starts,
+    other_models,
     require_operations,
     weaker_model,
 )
@@ -73,7 +76,7 @@ from logproof.specs.language.instance import Instance
 
 @dataclass(frozen=True, slots=True)
 class CheckOptions:
-    """How to check a history. `model` is a name, a spec or a class; None means all models of the history.
+    """How to check a history. `model` is a name, a spec or a class, in place of the default for its objects.
 
     `ignored` has functions that don't affect what other operations return. `initial` is the initial value of all
     objects.
@@ -87,6 +90,7 @@ class CheckOptions:
     initial: Json = None
     cores_max: int = 1
     """The largest number of contradictions that are searched for each model."""
+    rule: FailureRule = field(default_factory=FailureRule)
 
 
 def check_history(history: History, options: CheckOptions, others: OtherFiles | None = None) -> CheckResult:
@@ -136,7 +140,7 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
 
 
 def select_models(history: History, options: CheckOptions) -> tuple[str | OwnModel, ...]:
-    """The model that the options name, or else all that apply. Raises UserError if the named one does not fit."""
+    """The model that the options name, and those of all other objects. Raises UserError if it does not fit."""
     model = options.model
     if model is None:
         return applicable_models(history)
@@ -145,7 +149,7 @@ def select_models(history: History, options: CheckOptions) -> tuple[str | OwnMod
     elif isinstance(model, type):
         require_methods(history, ClassModel(model), options.ignored)
     require_operations(history, model)
-    return (model,)
+    return (model, *other_models(history, model, options.ignored)) if isinstance(model, str) else (model,)
 
 
 def analyse_logs(history: History, settings: Settings, others: OtherFiles | None) -> tuple[Analysis, History]:
@@ -172,7 +176,7 @@ def unchecked_operations(result: CheckResult, ignored: Sequence[str]) -> Iterato
             yield NotExamined("the operations of the history", why)
             continue
         why = f"No operation of the model {model} succeeded that could show a violation, such as a read or a poll."
-        yield NotExamined(f"the model {model}", f"{why} So the history says nothing about that model.")
+        yield NotExamined(SILENT_MODEL + model, f"{why} So the history says nothing about that model.")
     if count := result.linearizability.sends_without_offset:
         subject = f"the real-time order of {quantity(count, 'acknowledged send')}"
         yield NotExamined(
@@ -201,6 +205,7 @@ def check_models(
         model=name_of_first(models),
         operations=0,
         settings=options.settings,
+        rule=options.rule,
         anomalies={},
         allowed={},
         linearizability=results[0] if results else Linearizability("unknown", NO_MODEL, operations=0, partitions=()),

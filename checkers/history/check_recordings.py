@@ -26,7 +26,6 @@ from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.completeness import REBALANCES, declared_kinds
 from logproof.checkers.history.events.history import NONE, History, Json, Kind
-from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
 )
@@ -38,7 +37,14 @@ from logproof.checkers.history.logs.restarts import restarts
 from logproof.checkers.history.logs.settings import Isolation, Settings, isolation_of, subscribes
 from logproof.checkers.history.logs.subscriptions import PROCESSED, choices_of_partitions, events_of
 from logproof.checkers.history.logs.topics import topic_of
-from logproof.checkers.history.models.model_choice import LOG, NO_MODEL, OFFSETS, applicable_models
+from logproof.checkers.history.models.model_choice import (
+    LOG,
+    NO_MODEL,
+    OFFSETS,
+    SILENT_MODEL,
+    UNDECIDED_MODEL,
+    applicable_models,
+)
 from logproof.checkers.history.reading.both_orders import Checked, check_in_order
 from logproof.checkers.history.reading.own_events import without_own_events
 from logproof.checkers.history.reading.recordings import Recordings
@@ -96,8 +102,6 @@ class Request:
     partial: bool | None = None
     isolation: Isolation | None = None
     order_by: OrderBy | None = None
-    rule: FailureRule = field(default_factory=FailureRule)
-    """Options are suggested if they would change the verdict under this rule."""
 
 
 def check_recordings(recordings: Recordings | History, request: Request) -> tuple[History | None, CheckResult]:
@@ -178,7 +182,7 @@ def _check_as_read(
     def check(ordered: Mapping[int, History], *, is_first: bool) -> Checked:
         return _check_family(ordered, builder if is_first else LedgerBuilder(names), request)
 
-    history, result = check_in_order(histories, check, request.order_by, request.rule, can_repeat=can_repeat)
+    history, result = check_in_order(histories, check, request.order_by, can_repeat=can_repeat)
     return history, replace(result, not_examined=(*result.not_examined, *unread))
 
 
@@ -198,7 +202,7 @@ def _check_family(
         (history,) = histories.values()
         options = request.options
         return history, _check_and_suggest(
-            lambda variant: check_history(history, replace(options, settings=variant)), settings, request.rule
+            lambda variant: check_history(history, replace(options, settings=variant)), settings
         )
     _require_logs(histories.values(), request.options)
     recreated = [topic for history in histories.values() for topic in restarts(history)]
@@ -220,9 +224,9 @@ def _check_family(
             for (file, history), part in zip(histories.items(), parts, strict=True)
             if part.analysis is None and events_of(history, PROCESSED).any()
         ]
-        return _check_ledger(part_order, parts, members, workers)
+        return replace(_check_ledger(part_order, parts, members, workers), rule=request.options.rule)
 
-    return None, _check_and_suggest(check, settings, request.rule)
+    return None, _check_and_suggest(check, settings)
 
 
 def _add_histories(
@@ -243,10 +247,10 @@ def _add_histories(
         builder.add_ledger(number, ledger, digest_of)
 
 
-def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:
+def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Settings) -> CheckResult:
     """The result, with the options under which it would not be violated."""
     result = check(settings)
-    findings = {finding.name for finding in apply_failure_rule(result, rule).failures}
+    findings = {finding.name for finding in result.assessment.failures}
     if not findings or not findings <= TOLERABLE or result.account is None or result.level is not None:
         return result
     if any(
@@ -263,7 +267,7 @@ def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Setti
         variant = replace(
             settings, partial=settings.partial or "--partial" in words, compacted=(*settings.compacted, *more_compacted)
         )
-        return bool(words) and apply_failure_rule(check(variant), rule).verdict != "violated"
+        return bool(words) and check(variant).verdict != "violated"
 
     options = [words for words in (partial, compacted) if removes_violation(words)]
     if not options and partial and compacted and removes_violation(partial + compacted):
@@ -313,8 +317,7 @@ def _check_part(history: History, request: Request, others: OtherFiles) -> Check
         kind=np.where(is_dropped, np.int8(Kind.POLL), history.kind),
         key=np.where(is_dropped, np.int32(NONE), history.key),
     )
-    has_others = any(model not in (LOG, OFFSETS) for model in applicable_models(history))
-    return check_history(rest, replace(request.options, model=LOG if has_others else None, settings=settings), others)
+    return check_history(rest, replace(request.options, model=None, settings=settings), others)
 
 
 def _analyse_worker(history: History, request: Request, others: OtherFiles) -> Analysis:
@@ -386,15 +389,13 @@ def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExam
         omission
         for part in parts
         for omission in part.not_examined
-        if not omission.what.startswith(("the model ", "the operations of the history"))
+        if not omission.what.startswith((SILENT_MODEL, "the operations of the history"))
     ]
     if not is_read:
         why = "No file has a message that was read, so the files don't show what became of any."
         omissions.append(NotExamined("what became of the messages", why))
     omissions += (
-        NotExamined(
-            f"the linearizability of the model {linearizability.model}", linearizability.reason or "it is not decided"
-        )
+        NotExamined(UNDECIDED_MODEL + linearizability.model, linearizability.reason or "it is not decided")
         for part in parts
         for linearizability in part.linearizabilities
         if linearizability.verdict == "unknown" and linearizability.model != NO_MODEL

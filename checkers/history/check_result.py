@@ -11,6 +11,7 @@ from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.consistency.violations import Inconsistency
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.history.events.history import Json
+from logproof.checkers.history.findings.failure_rule import Assessment, FailureRule, apply_failure_rule
 from logproof.checkers.history.linearizability.all_cores import Cores
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.logs.settings import Settings
@@ -20,8 +21,9 @@ from logproof.checkers.history.models.coverage import (
 from logproof.checkers.history.models.final_reads import FinalReads
 from logproof.checkers.history.models.model_choice import (
     NO_MODEL,
+    UNDECIDED_MODEL,
 )
-from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
+from logproof.checkers.results.scope import Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import VerdictName
 
 
@@ -82,6 +84,8 @@ class CheckResult:
     """The number of logs with an end offset below a record that had been read, if some producers are not recorded."""
     never_happened: tuple[str, ...] = ()
     """The kinds of calls that never succeeded, and the faults during which none did."""
+    rule: FailureRule = field(default_factory=FailureRule)
+    """Which findings make the verdict "violated"."""
 
     @property
     def linearizabilities(self) -> tuple[Linearizability, ...]:
@@ -94,35 +98,33 @@ class CheckResult:
         return tuple(name for name in self.anomalies if name not in self.allowed)
 
     @property
+    def assessment(self) -> Assessment:
+        """The verdict with its reasons: the findings that count, those that are tolerated, and what is left open."""
+        return apply_failure_rule(self, self.rule)
+
+    @property
     def verdict(self) -> VerdictName:
-        """Violated if anything is violated; otherwise unknown unless all that can matter was examined."""
-        is_violated = (
-            self.forbidden or self.violations or any(result.verdict == "violated" for result in self.linearizabilities)
-        )
-        has_wrong_reads = self.final_reads is not None and self.final_reads.wrong
-        has_wrong_dump = self.account is not None and (self.account.damage or self.account.hanging_transactions)
-        has_wrong_ends = self.shortened_logs or self.stale_logs
-        is_wrong = is_violated or has_wrong_reads or has_wrong_dump or has_wrong_ends
-        return Conclusion(self.scope_of_verdict, bool(is_wrong)).verdict
+        """Violated if a finding counts; otherwise unknown unless all that can matter was examined."""
+        return self.assessment.verdict
 
     @property
     def is_doubtful(self) -> bool:
         """Whether something prevents the verdict "holds" although it is no violation: also beside a violation."""
-        return not self.scope_of_verdict.is_complete
+        return not self.assessment.conclusion.scope.is_complete
 
     @property
     def scope(self) -> Scope:
         """What was examined, and what was not."""
-        return self.scope_of_verdict + Scope((), self.account.not_examined if self.account else ())
+        return self.assessment.scope(self)
 
     @property
     def scope_of_verdict(self) -> Scope:
-        """The scope without what the options allow, which takes time to count."""
+        """The scope under any rule, without what the options allow, which takes time to count."""
         if self.families:
             return sum((family.scope_of_verdict for family in self.families), Scope())
         undecided = (
             NotExamined(
-                "linearizability" if result.model == NO_MODEL else f"the linearizability of the model {result.model}",
+                "linearizability" if result.model == NO_MODEL else UNDECIDED_MODEL + result.model,
                 result.reason or "it is not decided",
             )
             for result in self.linearizabilities

@@ -19,6 +19,7 @@ from typing import Any
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.findings.failure_rule import EVERY_SEVERITY
 from logproof.checkers.history.logs.settings import settings_of
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.quantity import quantity
@@ -108,7 +109,7 @@ def check_recording(recording: Recording) -> CheckOutcome:
         ww_deps="--ww-deps" in recording.settings,
         drained="--ends-early" not in recording.settings,
     )
-    result = check_history(history, CheckOptions(model_in(recording.settings), settings))
+    result = check_history(history, CheckOptions(model_in(recording.settings), settings, rule=EVERY_SEVERITY))
     return CheckOutcome(
         verdict=result.verdict,
         summary=f"{result.verdict} in {quantity(result.operations, 'operation')}",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from argparse import ArgumentParser, BooleanOptionalAction, Namespace, _ArgumentGroup
-from dataclasses import replace
 from pathlib import Path
 from typing import cast
 
@@ -21,8 +20,6 @@ from logproof.checkers.history.findings.failure_rule import (
     OTHER_FINDINGS,
     Assessment,
     FailureRule,
-    apply_failure_rule,
-    parse_failure_rule,
 )
 from logproof.checkers.history.findings.losses import Losses
 from logproof.checkers.history.linearizability.check import STEPS_MAX
@@ -162,26 +159,22 @@ def run(arguments: Namespace) -> int:
     refuse_trace_options(arguments)
     if arguments.max_steps is None:
         arguments.max_steps = STEPS_MAX
-    rule = parse_failure_rule(",".join(arguments.fail_on)) if arguments.fail_on else FailureRule()
-    if "inconsistent" in rule.names and arguments.level is None:
-        raise UserError("--fail-on inconsistent needs --level, which says what to check")
     options = CheckOptions(
         model=requested_model(arguments),
         settings=Settings(ww_deps=arguments.ww_deps),
         level=arguments.level,
         steps_max=arguments.max_steps,
-        ignored=tuple(arguments.ignore),
         initial=arguments.initial,
         cores_max=CORES_MAX if arguments.verbose or arguments.html else 1,
     )
     log = cast("LogOptions", {name: getattr(arguments, name) for name in LogOptions.__annotations__})
 
+    request = request_of(options, log)
     with read_progress() as progress:
         recordings = Recordings(arguments.file, read_options(arguments, progress))
-        request = replace(request_of(options, log), rule=rule)
         history, result = check_recordings(recordings, request)
 
-    assessment = apply_failure_rule(result, rule)
+    assessment = result.assessment
     losses = losses_in(result)
     output = Report(
         verdict=assessment.verdict,

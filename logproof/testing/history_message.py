@@ -4,29 +4,27 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
-
-import numpy as np
 
 from logproof.check_request import LogOptions, command_words
 from logproof.checkers.history.anomalies.catalogue import ACCOUNT_ANOMALIES, EXPLANATIONS
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.events.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.events.history import NONE, History, Json
+from logproof.checkers.history.findings.examined import unexamined
+from logproof.checkers.history.findings.failure_rule import NOT_LINEARIZABLE, OTHER_FINDINGS
 from logproof.checkers.history.findings.losses import LostMessage
-from logproof.checkers.history.logs.producers import has_only_unordered_sends
-from logproof.checkers.history.models.model_choice import NO_MODEL
+from logproof.checkers.history.models.model_choice import LOG, OFFSETS, SILENT_MODEL, UNDECIDED_MODEL
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.reports.account_story import suggestions
 from logproof.reports.history_verdict.explanation import explanation
-from logproof.reports.history_verdict.json_form import doubts, losses_in
+from logproof.reports.history_verdict.json_form import losses_in
 from logproof.reports.history_verdict.text import (
     LOST,
     describe_account,
     describe_losses,
     evidence_lines,
-    format_evidence,
 )
 from logproof.reports.involved_operations import operation_at, references
 from logproof.reports.loss_story import headline
@@ -38,91 +36,32 @@ SHOWN = 3
 """The number of pieces of evidence that are shown for each anomaly."""
 
 
-# -------------------------------------------------------------------------------------------------------- linearizable
-
-
-def linearizability_failure(history: History, outcome: CheckResult) -> str | None:
-    """Why a history can't be called linearizable, with a drawing; None if it is linearizable."""
-    for result in outcome.linearizabilities:
-        if result.violation is not None:
-            return "\n".join(explanation(history, result, everything=False)).strip()
-    reasons = [result.reason or "unknown" for result in outcome.linearizabilities if result.verdict != "holds"]
-    if not outcome.has_one_order:
-        reasons.append("linearizability needs to know when a topic was created again")
-    reasons += doubts(outcome)
-    return f"no verdict: {printable(' '.join(reasons))}" if reasons else None
-
-
-# ----------------------------------------------------------------------------------------------------------- anomalies
-
-SENDS = "acknowledged sends"
-RECORDS = "polled records"
-COMMITS = "committed offsets"
-KINDS: Mapping[str, Kind] = {SENDS: Kind.SEND, RECORDS: Kind.RECORD, COMMITS: Kind.COMMIT}
-NEEDS: Mapping[str, tuple[str, ...]] = {
-    "unseen": (SENDS, "poll"),
-    "lost_write": (SENDS, RECORDS),
-    "duplicate": (SENDS,),
-    "inconsistent_offsets": (SENDS,),
-    "nonmonotonic_send": (SENDS,),
-    "int_send_skip": (SENDS,),
-    "int_nonmonotonic_send": (SENDS,),
-    "write_cycle": (SENDS,),
-    "write_cycle_process": (SENDS,),
-    "write_cycle_realtime": (SENDS,),
-    "committed_offset_regression": (COMMITS,),
-    "missed_by_group": (SENDS, COMMITS, "poll"),
-    "two_owners": ("assigned",),
-    "sequence_out_of_order": ("batch",),
-    "sequence_repeated": ("batch",),
-    "high_watermark_regression": ("high_watermark",),
-    "last_stable_offset_regression": ("last_stable_offset",),
-    "divergent_leaders": ("leader",),
-    "unassigned_poll": (RECORDS,),
-    "unassigned_commit": ("assigned", COMMITS),
-    "needless_repeat": ("assigned", RECORDS),
-    "commit_beyond_end": ("end_offset", COMMITS),
-    "commit_before_processing": ("processed", COMMITS),
-    "stalled_group": (SENDS, "poll"),
-    "stalled_commits": (RECORDS, COMMITS),
-    "unfinished_close": (),
-    "poll_ignores_seek": ("seek", RECORDS),
-}
-"""What a history must have so that it could show an anomaly: rows of a kind, or a function. Others need RECORDS."""
-
-
-def require_evidence(history: History, names: Sequence[str], options: LogOptions) -> str | None:
-    """Why a history could not show one of these anomalies, so that their absence says nothing; None if it could.
-
-    Raises UserError for an unknown anomaly.
-    """
+def require_anomalies(names: Sequence[str], options: LogOptions) -> None:
+    """Raise UserError for an unknown anomaly, or for one that needs a further option."""
     for name in names:
-        if name not in EXPLANATIONS:
-            raise UserError(f"unknown anomaly {name!r}; choose from {', '.join(EXPLANATIONS)}")
+        if name not in EXPLANATIONS and name not in OTHER_FINDINGS:
+            raise UserError(f"unknown anomaly {name!r}; choose from {', '.join((*EXPLANATIONS, *OTHER_FINDINGS))}")
         if name in ("missing_output", "duplicate_output") and not options.get("pipeline"):
             raise UserError(f'{name} is about a pipeline: name its topics with pipeline="in:out"')
         if name == "duplicate_output" and options.get("promise") != "exactly-once":
             raise UserError(f'{name} breaks only promise="exactly-once"')
-    if "nonmonotonic_send" in names and has_only_unordered_sends(history):
-        advice = "if several tasks share a producer, give their calls the same client="
-        return f"no verdict: no two sends are of one client, so the history can't show nonmonotonic_send; {advice}"
-    missing = [
-        (need, name) for name in names for need in NEEDS.get(name, (RECORDS,)) if not has_succeeded(history, need)
-    ]
-    if not missing:
-        return None
-    needs = dict.fromkeys(need for need, _ in missing)
-    undetectable = dict.fromkeys(name for _, name in missing)
-    lacks = " and ".join(f"no {need}" if need in KINDS else f"no successful {need}" for need in needs)
-    return f"no verdict: the history has {lacks}, so it can't show {', '.join(undetectable)}"
 
 
-def has_succeeded(history: History, need: str) -> bool:
-    """Whether a successful operation of a history has a kind of row or a function."""
-    ok = history.type == EventType.OK
-    if need in KINDS:
-        return bool(np.any(ok[history.event] & (history.kind == KINDS[need])))
-    return bool(np.any(ok & (history.function == history.functions.find(need))))
+def describe_failure(history: History, result: CheckResult) -> str:
+    """Why a history does not hold: its anomalies, or else the operations that no order explains, or what is open."""
+    assessment = result.assessment
+    names = [finding.name for finding in assessment.failures]
+    if not names:
+        gaps = assessment.conclusion.scope.gaps
+        reasons = (gap.reason if gap.what.startswith(UNDECIDED_MODEL) else str(gap) for gap in gaps)
+        return "no verdict: " + "\n".join(map(printable, reasons))
+    lines = [*describe_anomalies(history, result, names)]
+    is_explained = bool(lines)
+    lines += (OTHER_FINDINGS[name] for name in names if name in OTHER_FINDINGS and name != NOT_LINEARIZABLE)
+    for model in result.linearizabilities:
+        if model.violation is not None and not (is_explained and model.model in (LOG, OFFSETS)):
+            lines += explanation(history, model, everything=False)
+    return "\n".join(lines).strip() or OTHER_FINDINGS[NOT_LINEARIZABLE]
 
 
 def describe_anomalies(history: History, result: CheckResult, names: Sequence[str]) -> Iterator[str]:
@@ -164,15 +103,6 @@ def operations_on(history: History, lost: LostMessage) -> set[int]:
     return {operation_at(history, int(history.index[event])) for event in events if event is not None}
 
 
-def unseen_warning(result: CheckResult) -> str:
-    """The warning about acknowledged messages that nobody has read, for a test that names only `lost_write`."""
-    keys = "".join(f"\n  {format_evidence(evidence)}" for evidence in result.anomalies["unseen"][:SHOWN])
-    return (
-        "acknowledged messages were never read. That is not a lost_write, which needs a later message to be read. "
-        f'If the test reads everything, they are gone: use history.assert_no("lost_write", "unseen"){keys}'
-    )
-
-
 def check_command(path: Path, model: str | None, initial: Json, options: LogOptions | None = None) -> str:
     """The command that checks a kept history again and shows everything."""
     words = ["logproof", "check", shorten_path(path)]
@@ -185,12 +115,8 @@ def check_command(path: Path, model: str | None, initial: Json, options: LogOpti
 
 def has_examined_nothing(result: CheckResult) -> bool:
     """Whether a history has no verdict only because it lacks operations, and not because a search was cut off."""
-    is_decided = all(check.verdict == "holds" for check in result.linearizabilities)
-    has_other_doubts = result.uncovered.counts or (result.account and result.account.doubts)
-    return (
-        bool(result.silent_models)
-        and NO_MODEL not in result.silent_models
-        and is_decided
-        and not has_other_doubts
-        and not result.anomalies
-    )
+    assessment = result.assessment
+    lacking = {omission.what for omission in unexamined(result, assessment.rule.names)}
+    gaps = assessment.conclusion.scope.gaps
+    is_idle = all(gap.what in lacking or gap.what.startswith(SILENT_MODEL) for gap in gaps)
+    return is_idle and not assessment.failures and not assessment.tolerated

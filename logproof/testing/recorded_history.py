@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import asyncio
 import shutil
-import warnings
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -27,16 +26,14 @@ from types import TracebackType
 from typing import Any, Self, Unpack
 from weakref import WeakKeyDictionary
 
-from logproof.check_request import LogOptions, request_of
-from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES
+from logproof.check_request import LogOptions, as_tuple, request_of
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.completeness import declaration, parse_kinds
 from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.events.process_names import name_of_process
-from logproof.checkers.history.findings.examined import unexamined
-from logproof.checkers.history.findings.failure_rule import OTHER_FINDINGS, SHORTENED_LOG
+from logproof.checkers.history.findings.failure_rule import EVERY_SEVERITY
 from logproof.checkers.history.formats.json_lines_writer import LINE_FIELDS, Completion, Event, Recorder
 from logproof.checkers.history.formats.method_calls import (
     CALL,
@@ -45,25 +42,21 @@ from logproof.checkers.history.formats.method_calls import (
 )
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, resolve_model
 from logproof.checkers.history.logs.producers import PRODUCER_NAME
-from logproof.checkers.history.models.model_choice import LOG, OFFSETS
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.host.places import calling_line
 from logproof.checkers.host.watched_world import watching
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
-from logproof.reports.history_verdict.json_form import doubts
 from logproof.specs.language import Spec
 from logproof.testing.call_values import Invocation, encode_if_possible, invocation_of, plain_value, return_result
 from logproof.testing.history_message import (
     check_command,
-    describe_anomalies,
+    describe_failure,
     has_examined_nothing,
-    linearizability_failure,
-    require_evidence,
-    unseen_warning,
+    require_anomalies,
 )
 from logproof.testing.message import subject_of, subject_of_class
-from logproof.testing.notes import note_missing
+from logproof.testing.notes import note, note_missing
 
 NO_RESULT: Any = object()
 
@@ -265,54 +258,46 @@ class RecordedHistory:
         **options: Unpack[LogOptions],
     ) -> CheckResult:
         """Check what was recorded so far. The arguments are those of `logproof.check_history`."""
-        resolved = resolve_model(model)
-        return self._check(self._read(resolved), resolved, level, initial, options)
+        _, result = self._check(CheckOptions(resolve_model(model), level=level, initial=initial), options)
+        return result
 
     def assert_linearizable(
         self, model: str | Spec | type | None = None, *, initial: Json = None, **options: Unpack[LogOptions]
     ) -> None:
-        """Assert that some order of the calls explains all results and agrees with real time.
+        """Assert that the history holds, as for `logproof check`, and has no stale end offset.
 
-        `model` is the kind of object, such as "register", "log" or "queue", or your own class or spec. By default,
-        it follows from the functions. Raises AssertionError also if there is no verdict.
+        So some order of the calls explains all results and agrees with real time, and no log has an anomaly. `model` is
+        the kind of object, such as "register", "log" or "queue", or your own class or spec. By default, it follows from
+        the functions. Raises AssertionError also if there is no verdict.
         """
         __tracebackhide__ = True
-        resolved = resolve_model(model)
-        history = self._read(resolved)
-        result = self._check(history, resolved, level=None, initial=initial, options=options)
-        kind = NothingExamined if has_examined_nothing(result) else AssertionError
-        self._fail_if(linearizability_failure(history, result), model, initial, options, kind)
+        self._assert_holds(model, CheckOptions(resolve_model(model), initial=initial, rule=EVERY_SEVERITY), options)
 
     def assert_no(self, *anomalies: str, **options: Unpack[LogOptions]) -> None:
-        """Assert that a history of logs has none of these anomalies. Without names: none that Kafka's settings forbid.
+        """Assert that the history holds, as for `logproof check`. With names, as for `--fail-on` with these names.
 
         The options are those of `logproof.check_history`, such as `partial=True` or `pipeline="in:out"`. Raises
-        AssertionError also if the history could not show the anomalies, for example because nobody polled. Warns if
-        `lost_write` is named without `unseen`, and acknowledged messages were never read.
+        AssertionError also if the history could not show the anomalies, for example because nobody polled. What the
+        names leave out, and the history has, is listed at the end of the session.
         """
         __tracebackhide__ = True
-        history = self._read()
-        self._fail_if(require_evidence(history, anomalies, options), options=options, kind=NothingExamined)
-        outcome = self._check(history, model=None, level=None, initial=None, options=options)
-        models = {outcome.model, *(result.model for result in outcome.others)}
-        if not anomalies and models.isdisjoint((LOG, OFFSETS)):
-            self._fail_if(f"no verdict: the history has no logs, but {outcome.model}; use assert_linearizable()")
-        self._fail_if("\n".join(describe_anomalies(history, outcome, anomalies or outcome.forbidden)), options=options)
-        for omission in outcome.not_examined:
-            is_undecided = not anomalies and omission.what in GROUP_RULES and not omission.rule
-            if omission.what in anomalies or is_undecided:
-                self._fail_if(f"no verdict: {omission.what} was not examined: {omission.reason}", options=options)
-        if outcome.shortened_logs and not anomalies:
-            self._fail_if(OTHER_FINDINGS[SHORTENED_LOG], options=options)
-        has_checked_nothing = outcome.silent_models and not anomalies
-        has_doubts = outcome.account and outcome.account.doubts
-        if outcome.uncovered.counts or has_checked_nothing or has_doubts:
-            kind = NothingExamined if has_examined_nothing(outcome) else AssertionError
-            self._fail_if(f"no verdict: {printable(' '.join(doubts(outcome)))}", options=options, kind=kind)
-        for omission in unexamined(outcome, anomalies):
-            self._fail_if(f"no verdict: {omission}", options=options, kind=NothingExamined)
-        if "lost_write" in anomalies and "unseen" in outcome.forbidden:
-            warnings.warn(unseen_warning(outcome), stacklevel=2)
+        require_anomalies(anomalies, options)
+        if anomalies:
+            options["fail_on"] = ",".join((*anomalies, *as_tuple(options.get("fail_on") or ())))
+        self._assert_holds(None, CheckOptions(), options)
+
+    def _assert_holds(self, model: str | Spec | type | None, how: CheckOptions, options: LogOptions) -> None:
+        __tracebackhide__ = True
+        history, result = self._check(how, options)
+        assessment = result.assessment
+        if assessment.verdict == "holds":
+            if tolerated := ", ".join(finding.name for finding in assessment.tolerated):
+                note(f"found in the history, and left out by the assertion: {tolerated}")
+            return
+        if any(finding.severity == "staleness" for finding in assessment.failures):
+            options["fail_on"] = str(assessment.rule)
+        kind = NothingExamined if has_examined_nothing(result) else AssertionError
+        self._fail_if(describe_failure(history, result), model, how.initial, options, kind)
 
     def save(self, path: str | Path) -> None:
         """Copy what was recorded so far to a file of JSON lines, which `logproof check` can check later."""
@@ -354,15 +339,13 @@ class RecordedHistory:
         with reading_calls(is_wanted=isinstance(model, type)):
             return read_history(self._recorder.partial, "json-lines")
 
-    @staticmethod
-    def _check(
-        history: History, model: str | OwnModel | None, level: str | None, initial: Json, options: LogOptions
-    ) -> CheckResult:
+    def _check(self, how: CheckOptions, options: LogOptions) -> tuple[History, CheckResult]:
+        __tracebackhide__ = True
+        history = self._read(how.model)
         with watching(None):  # the checker is no part of a simulated test
-            request = request_of(CheckOptions(model, level=level, initial=initial), options)
-            _, result = check_recordings(history, request)
+            checked, result = check_recordings(history, request_of(how, options))
         note_missing("never happened", map(printable, result.never_happened))
-        return result
+        return checked or history, result
 
     def _fail_if(
         self,

@@ -27,7 +27,7 @@ SHOWN_JSON = 32
 
 def doubts(result: CheckResult) -> Iterator[str]:
     """Yield the reasons why the verdict is not "holds" although no fault was found, and what to do about them."""
-    return map(str, result.scope_of_verdict.gaps)
+    return map(str, result.assessment.conclusion.scope.gaps)
 
 
 def as_json(

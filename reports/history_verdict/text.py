@@ -255,7 +255,7 @@ def findings(result: CheckResult, assessment: Assessment, shown_max: int | None)
 
 def doubtful_anomalies(result: CheckResult) -> list[str]:
     """The anomalies of which there is a clear sign, and which the recording can't decide."""
-    gaps = {gap.what for gap in result.scope_of_verdict.gaps}
+    gaps = {gap.what for gap in result.assessment.conclusion.scope.gaps}
     return [name for name in result.anomalies if name in gaps and name in result.allowed]
 
 

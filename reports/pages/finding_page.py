@@ -15,6 +15,7 @@ from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.history import NONE, EventType, History
+from logproof.checkers.history.findings.failure_rule import EVERY_SEVERITY
 from logproof.checkers.history.labels import format_name, label
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.verify.histories import FOLDER as RECORDED
@@ -85,7 +86,7 @@ def recording_of(finding: BugReport) -> Recorded | None:
     if (entry := index.get(f"finding_{name}")) is None:
         return None
     history = read_history(RECORDED / entry["file"])
-    result = check_history(history, CheckOptions(model_in(entry["settings"])))
+    result = check_history(history, CheckOptions(model_in(entry["settings"]), rule=EVERY_SEVERITY))
     return _recorded_history(entry["about"], history, result)
 
 

@@ -9,7 +9,7 @@ import signal
 import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -115,7 +115,7 @@ def run(arguments: Namespace) -> int:
     result = _record_requested(arguments, recipe)
     if result is None:
         return 0
-    if recipe is None and result.complete and arguments.bootstrap is not None and arguments.out.is_file():
+    if recipe is None and result.complete and arguments.bootstrap is not None:
         return emit(_verdict_report(result, arguments), arguments)
     if recipe is None or not result.complete:
         report = Report(
@@ -159,11 +159,22 @@ def _is_simulated(arguments: Namespace) -> bool:
 def _refuse_misplaced_options(arguments: Namespace) -> None:
     if arguments.bootstrap is None and (arguments.duration or arguments.command_config):
         raise UserError("--duration and --command-config can be used only with --bootstrap")
+    is_checked = (arguments.bootstrap is not None or arguments.recipe) and not arguments.plan
+    if is_checked and arguments.out is not None and _is_device_or_pipe(arguments.out):
+        raise UserError(
+            f"--out {arguments.out}: must be a regular file, since the history is read again for its verdict"
+        )
     can_have_bug = _is_simulated(arguments) and not arguments.recipe
     if arguments.bug is not None and not can_have_bug:
         raise UserError(f"--bug {arguments.bug}: is for `logproof record {SIMULATION}` without a recipe")
     if arguments.duration and arguments.operations is not None:
         raise UserError(f"--operations {arguments.operations}: give either this or --duration")
+
+
+def _is_device_or_pipe(path: Path) -> bool:
+    with suppress(OSError):  # the recorder says why such a path can't be written
+        return path.exists() and not (path.is_file() or path.is_dir())
+    return False
 
 
 def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.check_recordings import Request, check_recordings
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.history import NONE, History
-from logproof.checkers.history.findings.failure_rule import Assessment, FailureRule, apply_failure_rule
-from logproof.checkers.history.logs.settings import settings_of
+from logproof.checkers.history.findings.failure_rule import Assessment
 from logproof.checkers.history.missing_faults import missing_faults
 from logproof.checkers.results.verdict import VerdictName
 from logproof.reports.history_verdict.json_form import losses_in
@@ -37,16 +36,16 @@ class RecipeOutcome:
 
 
 def check_recording(recipe: Recipe, history: History) -> RecipeOutcome:
-    result = check_history(history, CheckOptions(settings=settings_of(history)))
-    assessment = apply_failure_rule(result, FailureRule())
+    _, result = check_recordings(history, Request())
+    assessment = result.assessment
     verdict, sentence = _compare(recipe, history, assessment)
     return RecipeOutcome(verdict, sentence, result, assessment)
 
 
 def describe_verdict(history: History) -> tuple[VerdictName, list[str]]:
     """The verdict on a recording without a recipe, and what `logproof check` says of it."""
-    result = check_history(history, CheckOptions(settings=settings_of(history)))
-    assessment = apply_failure_rule(result, FailureRule())
+    _, result = check_recordings(history, Request())
+    assessment = result.assessment
     return assessment.verdict, list(report(history, result, assessment, everything=False))
 
 

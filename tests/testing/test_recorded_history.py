@@ -11,6 +11,7 @@ from threading import Thread
 import pytest
 
 from logproof import RecordedHistory, UserError
+from logproof.testing.notes import take_notes
 
 STALE_READ = """\
 Not linearizable as register at key "x": the first 5 events are linearizable.
@@ -117,6 +118,7 @@ def test_a_stale_read_is_drawn(history: RecordedHistory) -> None:
     assert str(failed.value).endswith("kept.jsonl --model register --html page.html")
 
 
+@pytest.mark.ignores_notes
 def test_a_lost_write_is_drawn(history: RecordedHistory) -> None:
     for value in range(3):
         with history.call("send", "orders", value) as call:
@@ -131,16 +133,18 @@ def test_a_lost_write_is_drawn(history: RecordedHistory) -> None:
         history.assert_no()
 
 
-def test_lost_write_alone_warns_if_the_last_message_was_never_read(history: RecordedHistory) -> None:
+@pytest.mark.ignores_notes
+def test_lost_write_has_no_verdict_if_the_last_message_was_never_read(history: RecordedHistory) -> None:
     for offset, value in enumerate("abc"):
         with history.call("send", "log", value) as call:
             call.ok(offset)
     with history.call("poll", client="reader") as call:
         call.ok({"log": [(0, "a"), (1, "b")]})
     history.assert_no("duplicate")
-    with pytest.warns(UserWarning, match=r'(?s)use history.assert_no\("lost_write", "unseen"\).*"c"') as warned:
+    assert take_notes() == ["found in the history, and left out by the assertion: unseen"]
+    with pytest.raises(AssertionError, match=r"no verdict: lost_write: nobody has read .* use --ends-early"):
         history.assert_no("lost_write")
-    assert warned[0].filename == __file__
+    history.assert_no("lost_write", ends_early=True)
     with pytest.raises(AssertionError, match="1 of 3 acknowledged messages"):
         history.assert_no("lost_write", "unseen")
     with history.call("poll", client="reader") as call:
@@ -158,10 +162,10 @@ def test_a_history_that_could_not_show_an_anomaly_is_no_pass(history: RecordedHi
         history.assert_no("lost_write")
     with history.call("send", "orders", 7) as call:
         call.ok(0)
-    history.assert_no("duplicate")
-    with pytest.raises(AssertionError, match="has no polled records, so it can't show lost_write"):
-        history.assert_no("lost_write")
-    with pytest.raises(AssertionError, match="has no committed offsets and no successful poll, so it can't show"):
+    history.assert_no("nonmonotonic_send")
+    with pytest.raises(AssertionError, match=r"no verdict: lost_write: no message was read\nduplicate: no message"):
+        history.assert_no("lost_write", "duplicate")
+    with pytest.raises(AssertionError, match=r"regression: no history has a commit\nunseen: no poll has succeeded"):
         history.assert_no("committed_offset_regression", "unseen")
 
 
@@ -204,12 +208,12 @@ def test_messages_that_vanish_after_they_were_polled_are_lost(history: RecordedH
         history.assert_no()
 
 
-def test_a_history_without_logs_has_no_anomalies_to_look_for(history: RecordedHistory) -> None:
+def test_a_history_without_logs_gets_its_verdict_from_either_assertion(history: RecordedHistory) -> None:
     with history.call("write", "x", 1) as call:
         call.ok()
     with history.call("read", "x") as call:
         call.ok(None)
-    with pytest.raises(AssertionError, match=r"no verdict: the history has no logs, but register; use assert_lin"):
+    with pytest.raises(AssertionError, match="Not linearizable as register"):
         history.assert_no()
 
 

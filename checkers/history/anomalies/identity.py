@@ -11,6 +11,7 @@ from collections.abc import Collection
 
 import numpy as np
 
+from logproof.checkers.history.events.completeness import SENDS
 from logproof.checkers.history.events.grouping import Bools, DistinctPairs, Ints, last_in_groups, number_pairs
 from logproof.checkers.history.events.history import NIL, NONE, History, Kind
 from logproof.checkers.history.logs.settings import Settings, parse_pipeline
@@ -20,12 +21,14 @@ from logproof.checkers.history.logs.topics import topic_of
 def foreign_keys(history: History, settings: Settings, foreign_topics: Collection[str] = ()) -> Bools:
     """The keys to which producers outside the history may write.
 
-    These are all in a partial history, those of a mirror, and those of the topics to which other files send.
+    These are all in a partial history, those of a mirror, and those of the topics to which other files send. A history
+    of consumers alone has no producer, unless it declares its sends.
     """
     outputs = {parse_pipeline(text).output for text in settings.pipelines}
     names = history.keys.names
-    is_foreign = np.full(len(names), settings.partial)
-    if outputs and not settings.partial:
+    has_no_producer = SENDS not in settings.complete and not np.any(history.kind == Kind.SEND)
+    is_foreign = np.full(len(names), settings.partial or has_no_producer)
+    if outputs and not is_foreign.any():
         is_foreign[:] = [bool(outputs & {str(name), topic_of(name)}) for name in names]
         is_foreign[history.key[history.kind == Kind.SEND]] = False
     if foreign_topics:

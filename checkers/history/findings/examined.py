@@ -6,8 +6,9 @@ Example: `--fail-on unassigned_poll` for the output of the console consumer, whi
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -16,11 +17,13 @@ from logproof.checkers.history.accounting.ledger import Status
 from logproof.checkers.history.accounting.payloads import has_all_sends
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import model_of
-from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.completeness import PROCESSING
-from logproof.checkers.history.events.history import NIL, Kind
+from logproof.checkers.history.events.history import NIL, EventType, Kind
 from logproof.checkers.history.logs.subscriptions import events_of
 from logproof.checkers.results.scope import NotExamined
+
+if TYPE_CHECKING:
+    from logproof.checkers.history.check_result import CheckResult
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +56,9 @@ def event(*functions: str) -> Need:
 
 
 def has_rows(kind: Kind, material: Material) -> bool:
-    return any(np.any(analysis.history.kind == kind) for analysis in material.histories)
+    """Whether an operation with such a micro-operation has succeeded."""
+    histories = (analysis.history for analysis in material.histories)
+    return any(np.any(history.type[history.event[history.kind == kind]] == EventType.OK) for history in histories)
 
 
 def has_listener(material: Material) -> bool:
@@ -72,8 +77,11 @@ def has_ordered_reader(material: Material) -> bool:
 
 
 def has_ordered_producer(material: Material) -> bool:
+    """Whether some producer tells in which order it has sent two messages, unless there is only one."""
     ledger = material.fates.ledger
-    return any(ledger.clients[client].shows_order for client in np.unique(ledger.sends.client).tolist())
+    counts = np.bincount(ledger.sends.client[ledger.sends.status == Status.CERTAIN])
+    senders = np.flatnonzero(counts >= min(2, len(ledger.sends))).tolist()
+    return any(ledger.clients[client].shows_order for client in senders)
 
 
 def has_all_producers(material: Material) -> bool:
@@ -104,10 +112,16 @@ def has_format(name: str, material: Material) -> bool:
     return any(source.format == name for source in material.fates.ledger.sources)
 
 
-SENDS = unless(lambda material: len(material.fates.ledger.sends), "no send is recorded")
+SENDS = unless(
+    lambda material: np.any(np.isin(material.fates.ledger.sends.status, (Status.CERTAIN, Status.PROVED))),
+    "no send is known to have succeeded",
+)
+ANY_SENDS = unless(lambda material: len(material.fates.ledger.sends), "no send is recorded")
+POLLS = unless(lambda material: material.fates.ledger.has_polls, "no poll has succeeded")
 READS = unless(
     lambda material: np.any(material.fates.ledger.deliveries.status != Status.POSITION), "no message was read"
 )
+CONTENT = unless(lambda material: not READS(material) or has_event("record", material.histories), "no message was read")
 COMMITS = unless(
     lambda material: len(material.fates.ledger.commits) + len(material.fates.ledger.fetches), "no commit is recorded"
 )
@@ -124,17 +138,22 @@ DUMP = unless(partial(has_format, "dump-log"), "no file is a dump of a log")
 WRITE_CYCLES = ("write_cycle", "write_cycle_process", "write_cycle_realtime")
 FLOW_CYCLES = tuple(f"circular_information_flow{kind}" for kind in ("", "_process", "_realtime"))
 NEEDS: Mapping[str, tuple[Need, ...]] = {
-    "inconsistent_offsets": (),
-    "duplicate": (SENDS,),
+    "inconsistent_offsets": (unless(lambda material: material.fates.messages.is_known.any(), "no offset is known"),),
+    "duplicate": (ANY_SENDS, CONTENT),
     "phantom_read": (READS, unless(has_all_producers, "not all producers are recorded")),
-    "aborted_read": (SENDS, READS),
-    "lost_write": (SENDS,),
-    "unseen": (SENDS,),
-    "missed_by_group": (SENDS, COMMITS),
+    "aborted_read": (ANY_SENDS, READS),
+    "lost_write": (
+        SENDS,
+        unless(lambda material: material.fates.ledger.log_ends or not READS(material), "no message was read"),
+    ),
+    "unseen": (SENDS, POLLS),
+    "missed_by_group": (SENDS, COMMITS, POLLS),
     "passed_over": (READS,),
     "poll_skip": (HISTORY, HISTORY_READS),
     "nonmonotonic_poll": (unless(has_ordered_reader, "no reader shows the order of its polls"),),
-    "nonmonotonic_send": (unless(has_ordered_producer, "no producer shows the order of its sends"),),
+    "nonmonotonic_send": (
+        unless(has_ordered_producer, "no two sends are known to be of one producer, as with the same client="),
+    ),
     **dict.fromkeys(("int_poll_skip", "int_nonmonotonic_poll"), (HISTORY, HISTORY_READS)),
     **dict.fromkeys(("int_send_skip", "int_nonmonotonic_send", *WRITE_CYCLES), (HISTORY, HISTORY_SENDS)),
     **dict.fromkeys(
@@ -160,6 +179,7 @@ NEEDS: Mapping[str, tuple[Need, ...]] = {
     "stalled_group": (
         HISTORY,
         SENDS,
+        POLLS,
         unless(has_time_to_finish, "with --partial or --ends-early, or a fault that lasts, a group may be behind"),
         unless(
             lambda material: any(model_of(analysis).consumers.in_groups for analysis in material.histories),
@@ -204,12 +224,19 @@ def lack_in(result: CheckResult, name: str) -> str:
 
 
 def unexamined(result: CheckResult, names: Sequence[str]) -> Iterator[NotExamined]:
-    """Yield the named findings that no file can show, and those of which a part was not examined."""
+    """Yield the named findings that no file can show, and those that another finding may stand for."""
     families = result.families or (result,)
-    for family in families:
-        yield from (replace(omission, rule="") for omission in family.not_examined if omission.what in names)
     for name in names:
         if name in NEEDS and name not in result.anomalies:
             lacks = [lack_in(family, name) for family in families]
             if all(lacks):
                 yield NotExamined(name, lacks[0])
+    if "lost_write" in names and "lost_write" not in result.anomalies:
+        if result.shortened_logs or (result.account is not None and result.account.gone):
+            yield NotExamined("lost_write", "acknowledged messages were read, and are gone from the log since")
+        elif "unseen" in result.forbidden:
+            why = (
+                "nobody has read some acknowledged messages (unseen), so they may be lost. If the consumers stopped "
+                "before they had polled everything, use --ends-early"
+            )
+            yield NotExamined("lost_write", why)

@@ -1,4 +1,6 @@
-"""What is wrong with a history, the most severe first, and which of it makes a check fail.
+"""The verdict on a history: what is wrong with it, the most severe first, and which of it makes a check fail.
+
+The command, `check_history` and the assertions of pytest all get their verdict from `apply_failure_rule`.
 
 The severity of an anomaly is in the catalogue of anomalies. A log has a stale end offset if it would be linearizable
 with clients that may read an end that is out of date. If nobody has seen the records beyond this end again, the log
@@ -11,16 +13,19 @@ Left out: how bad a single piece of evidence is.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
 
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
-from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.findings.examined import unexamined
-from logproof.checkers.history.models.model_choice import LOG
+from logproof.checkers.history.models.model_choice import LOG, SILENT_MODEL, UNDECIDED_MODEL
 from logproof.checkers.history.severity import SEVERITIES, Severity
 from logproof.checkers.results.scope import Conclusion, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.specs.language.nearest_names import hint_for
+
+if TYPE_CHECKING:
+    from logproof.checkers.history.check_result import CheckResult
 
 STALE_END_OFFSET = "stale_end_offset"
 NOT_LINEARIZABLE = "not_linearizable"
@@ -75,8 +80,14 @@ class FailureRule:
 
     def applies_to(self, finding: HistoryFinding) -> bool:
         """Whether a finding makes a check fail."""
-        is_severe = self.severity is not None and RANKS.index(finding.severity) <= RANKS.index(self.severity)
-        return is_severe or finding.name in self.names
+        return self.includes(finding.severity) or finding.name in self.names
+
+    def includes(self, severity: Severity) -> bool:
+        return self.severity is not None and RANKS.index(severity) <= RANKS.index(self.severity)
+
+
+EVERY_SEVERITY = FailureRule("staleness")
+"""For those who ask whether a log is linearizable, which it is not with a stale end offset."""
 
 
 def parse_failure_rule(text: str) -> FailureRule:
@@ -108,20 +119,34 @@ class Assessment:
         return self.conclusion.verdict
 
     def scope(self, result: CheckResult) -> Scope:
-        """All that was and was not examined: the scope of the result, and the gaps under this rule."""
-        return result.scope + Scope((), self.conclusion.scope.gaps)
+        """All that was and was not examined under this rule, with what the options allow."""
+        return self.conclusion.scope + Scope((), result.account.not_examined if result.account else ())
 
 
 def apply_failure_rule(result: CheckResult, rule: FailureRule) -> Assessment:
-    """The verdict under a rule. What the rule tolerates doesn't count, but a doubt still makes the verdict unknown."""
+    """The verdict under a rule. A finding that the rule names must have been examined."""
     findings = sorted(_findings(result, rule), key=lambda finding: RANKS.index(finding.severity))
     failures = tuple(finding for finding in findings if rule.applies_to(finding))
     scope = result.scope_of_verdict
+    omissions = [_under_rule(omission, rule) for omission in scope.not_examined]
     if WRONG_FINAL_READ in rule.names and result.final_reads is None:
-        scope += Scope((), (NotExamined("the final reads of a counter", "the history has none"),))
-    scope += Scope((), tuple(unexamined(result, rule.names)))
+        omissions.append(NotExamined("the final reads of a counter", "the history has none"))
+    omissions += unexamined(result, rule.names)
     tolerated = tuple(finding for finding in findings if finding not in failures)
-    return Assessment(rule, Conclusion(scope, bool(failures)), failures, tolerated)
+    conclusion = Conclusion(replace(scope, not_examined=tuple(omissions)), bool(failures))
+    return Assessment(rule, conclusion, failures, tolerated)
+
+
+def _under_rule(omission: NotExamined, rule: FailureRule) -> NotExamined:
+    """A doubt about a finding counts if the rule names that finding, and does not if the rule would tolerate it."""
+    if omission.what in rule.names:
+        return replace(omission, rule="")
+    if omission.what in SEVERITY_OF:
+        is_left_out = not rule.includes(SEVERITY_OF[omission.what])
+    else:
+        names_only_anomalies = rule.severity is None and SEVERITY_OF.keys() >= {*rule.names}
+        is_left_out = names_only_anomalies and omission.what.startswith((SILENT_MODEL, UNDECIDED_MODEL))
+    return replace(omission, rule=omission.rule or "--fail-on leaves it out") if is_left_out else omission
 
 
 def _findings(result: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:

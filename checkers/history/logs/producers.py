@@ -8,7 +8,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final
 
-from logproof.checkers.history.events.history import NONE, EventType, History, Kind
+from logproof.checkers.history.events.history import NONE, EventType, History
 
 PRODUCER_NAME: Final = "producer_name"
 
@@ -30,10 +30,3 @@ def pipelined_sends(history: History) -> dict[str, list[int]]:
         for name, events in completions.items()
         if any(history.process[one] != history.process[other] for one, other in pairwise(events))
     }
-
-
-def has_only_unordered_sends(history: History) -> bool:
-    """Whether several sends were acknowledged, and no two of them are known to come from one producer."""
-    events = history.event[history.kind == Kind.SEND]
-    senders = history.process[events[history.type[events] == EventType.OK]]
-    return 1 < len(senders) == len(set(senders.tolist())) and not pipelined_sends(history)

@@ -6,7 +6,7 @@ history is checked only up to the first such operation. These never count:
   observations that the anomalies of logs use (`OBSERVATIONS`).
 - Functions that access no data (`HARMLESS_FUNCTIONS`), and those that the user asks to ignore.
 - Operations on topics whose effect is known: see `checkers.history.logs.topics`.
-- Operations on other kinds of objects: if the user selects the model of logs, the queues need not be checked.
+- Operations on other kinds of objects than those of a model: a queue does not influence a log.
 
 A delete belongs to the registers or to the store of a history. If the history has both or neither, no model covers it.
 If a history's registers are only read and its store is only written, or the other way round, they are the same objects:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,6 +15,7 @@ from logproof.checkers.history.linearizability.set_order import is_set
 from logproof.checkers.history.logs.subscriptions import PROCESSED
 from logproof.checkers.history.logs.topics import TOPIC_FUNCTIONS
 from logproof.checkers.history.models.coverage import (
+    KINDS_BY_OBJECT,
     OBSERVATIONS,
 )
 from logproof.checkers.results.verdict import UserError
@@ -23,6 +24,9 @@ LOG = "log"
 OFFSETS = "offsets"
 NO_MODEL = "no model"
 """The name of the model if a history has no operation of any model."""
+SILENT_MODEL = "the model "
+UNDECIDED_MODEL = "the linearizability of the model "
+"""With the name of a model, what was not examined if no operation shows anything, and if its search was cut off."""
 MODEL_OF: Mapping[Kind, str] = {
     Kind.SEND: LOG,
     Kind.POLL: LOG,
@@ -96,6 +100,14 @@ def applicable_models(history: History) -> tuple[str, ...]:
     if not models and has_observations(history):
         return (LOG,)
     return tuple(models)
+
+
+def other_models(history: History, named: str, ignored: Collection[str]) -> Iterator[str]:
+    """Yield the models of the objects that a named model is not about, unless all their functions are ignored."""
+    taken = {kind for kinds in KINDS_BY_OBJECT if not kinds.isdisjoint(MODELS[named].kinds) for kind in kinds}
+    for model in applicable_models(history):
+        if taken.isdisjoint(MODELS[model].kinds) and not covered_functions(history, (model,)) <= {*ignored}:
+            yield model
 
 
 def models_of_adds(history: History) -> tuple[str, ...]:

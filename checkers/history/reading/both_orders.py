@@ -8,7 +8,6 @@ from typing import Final, Protocol
 
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.history import History
-from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.reading.time_order import (
     OrderBy,
     find_early_event,
@@ -30,7 +29,7 @@ class Check(Protocol):
 
 
 def check_in_order(
-    histories: Mapping[int, History], check: Check, order_by: OrderBy | None, rule: FailureRule, *, can_repeat: bool
+    histories: Mapping[int, History], check: Check, order_by: OrderBy | None, *, can_repeat: bool
 ) -> Checked:
     """Without `order_by`, the verdict is unknown if it holds in only one of the orders. Raises UserError."""
     if order_by == "times":
@@ -48,7 +47,7 @@ def check_in_order(
     if not can_repeat or has_wrong_clock or not any(map(may_be_joined, histories.values())):
         return with_omission(by_lines, reason, "the lines give the order, unless you use --order-by times")
     by_times = check(sort_all(histories), is_first=False)
-    line_verdict, time_verdict = (apply_failure_rule(result, rule).verdict for _, result in (by_lines, by_times))
+    line_verdict, time_verdict = (result.verdict for _, result in (by_lines, by_times))
     if {line_verdict, time_verdict} != {"holds", "violated"}:
         return with_omission(by_lines, reason, f"in the order of the times, the verdict is {time_verdict}")
     reason += f". The verdict is {line_verdict} in the order of the lines, and {time_verdict} in that of the times"

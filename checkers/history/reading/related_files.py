@@ -136,4 +136,5 @@ def join_results(parts: Sequence[CheckResult]) -> CheckResult:
         suggested_options=violated[0].suggested_options if len(violated) == 1 else (),
         has_one_order=False,
         families=tuple(parts),
+        rule=parts[0].rule,
     )

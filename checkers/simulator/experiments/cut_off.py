@@ -20,6 +20,7 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.findings.failure_rule import EVERY_SEVERITY
 from logproof.checkers.history.formats.json_lines_writer import Event as HistoryEvent
 from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.simulator.actions import Action, At, Every
@@ -260,7 +261,10 @@ def outcomes_of(simulation: Simulation) -> Outcomes:
         side_of(cluster, ends, PRODUCERS[1], CONSUMERS[1]),
         lost=sum(record.ticket not in stored for record in acknowledged),
         outdated=sum(offset >= end.end_offset for offset, end in zip(highest_before_reads, ends, strict=True)),
-        is_linearizable=check_history(history, CheckOptions(settings=HistorySettings(drained=True))).verdict == "holds",
+        is_linearizable=check_history(
+            history, CheckOptions(settings=HistorySettings(drained=True), rule=EVERY_SEVERITY)
+        ).verdict
+        == "holds",
     )
 
 

@@ -9,6 +9,7 @@ import msgspec
 
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES, EXPLANATIONS
 from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.findings.failure_rule import EVERY_SEVERITY
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.logs.settings import Settings
 from logproof.checkers.reference.cluster.checks.anomalies import describe_anomaly
@@ -107,7 +108,7 @@ def check_as_history(events: Sequence[Event], logs: Mapping[str, Log]) -> Iterat
     has_writers = any(event.kind == "sends" and event.words[1] != OUTPUT for event in events)
     if not has_writers and not any(event.kind == "gets" for event in events):
         return
-    options = CheckOptions(settings=Settings(partial=not has_writers))
+    options = CheckOptions(settings=Settings(partial=not has_writers), rule=EVERY_SEVERITY)
     result = check_history(read_json_lines([history_of(events, logs)], "history"), options)
     for name in result.forbidden:
         clause = ANOMALIES[name].clauses[0] if name in ANOMALIES else NO_ANOMALY.clause

@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.findings.failure_rule import EVERY_SEVERITY
 from logproof.checkers.history.formats.json_lines_writer import Recorder
 from logproof.checkers.history.logs.settings import settings_of
 from logproof.checkers.history.reading.detect import read_history
@@ -80,7 +81,7 @@ class KafkaReproduction:
     def check(self, path: Path, case: Case = "bug") -> RoundResult:
         """Check the history of a round."""
         history = read_history(path)
-        result = check_history(history, CheckOptions(self.model, settings_of(history)))
+        result = check_history(history, CheckOptions(self.model, settings_of(history), rule=EVERY_SEVERITY))
         found = set(result.forbidden)
         is_clean = result.verdict == "holds"
         if case == "remedy" and self.remedy_leaves:

@@ -166,7 +166,9 @@ def test_what_no_model_covers_is_counted(tmp_path: Path) -> None:
     assert "unknown: operations that no model covers" == check(path)[1][0]
     assert (0, "holds") == (check(path, "--ignore", "wriet")[0], check(path, "--ignore", "wriet")[1][0])
     mixed = write_events(tmp_path / "mixed.jsonl", *KEPT, *COMMITTED)
-    assert {"commit": 1, "fetch": 1} == as_json(mixed, "--model", "log")[1]["not_judged"]
+    assert [*as_json(mixed, "--model", "log")[1]["others"]] == ["offsets"]
+    _, found = as_json(mixed, "--model", "log", "--ignore", "commit", "--ignore", "fetch")
+    assert found["not_judged"] == {"commit": 1, "fetch": 1}
 
 
 def test_completions_without_invocations_are_operations(tmp_path: Path) -> None:

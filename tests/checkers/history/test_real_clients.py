@@ -178,5 +178,5 @@ def test_sends_of_different_clients_say_nothing_of_a_producers_order(history):
     for offset, client in enumerate("pq"):
         with history.call("send", "t-0", offset, client=client) as sent:
             sent.ok(offset)
-    with pytest.raises(AssertionError, match="no verdict: no two sends"):
+    with pytest.raises(AssertionError, match="no verdict: nonmonotonic_send: no two sends"):
         history.assert_no("nonmonotonic_send")

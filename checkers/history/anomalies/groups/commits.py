@@ -109,7 +109,7 @@ def commit_beyond_end(model: GroupModel) -> Iterator[Case | NotExamined]:
                 evidence: Evidence = {"end_offset": answer.offset, "operations": operations}
                 if has_all_sends or answer.begin > commit.event:
                     yield Case(describe_commit(model, commit) | evidence)
-                elif not model.analysis.is_foreign_key[key]:
+                elif not model.settings.partial:
                     yield NotExamined("commit_beyond_end", UNRECORDED_SEND, UNLESS_NAMED)
 
 

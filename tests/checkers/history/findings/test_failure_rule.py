@@ -43,7 +43,7 @@ def names(*history: Event, rule: str = "order") -> tuple[str, list[str], list[st
 
 def test_a_stale_end_offset_alone_is_tolerated_unless_staleness_counts() -> None:
     stale = [*SENT, *end(1), *POLLED]
-    assert check(*stale).verdict == "violated"
+    assert (check(*stale).verdict, check(*stale).linearizability.verdict) == ("holds", "violated")
     assert names(*stale) == ("holds", [], ["stale_end_offset"])
     assert names(*stale, rule="staleness") == ("violated", ["stale_end_offset"], [])
     assert names(*stale, rule="loss,stale_end_offset") == ("violated", ["stale_end_offset"], [])
@@ -100,7 +100,9 @@ def test_an_unknown_log_is_not_hidden_by_one_whose_violation_is_tolerated() -> N
     swapped = [*call(0, "send", ("y", "a", 1)), *call(0, "send", ("y", "b", 0)), *call(1, "poll", {"y": [[0, "b"]]})]
     assert names(*swapped, rule="aborted_read")[0] == "holds"
     assert check(*ambiguous, *swapped).linearizability.verdict == "violated"
-    assert names(*ambiguous, *swapped, rule="aborted_read")[0] == "unknown"
+    assert names(*ambiguous, rule="loss")[0] == "unknown"
+    assert names(*ambiguous, *swapped, rule="aborted_read,offset_jump")[0] == "unknown"
+    assert names(*ambiguous, *swapped, rule="aborted_read")[0] == "holds"  # no order would change that anomaly
 
 
 def test_an_allowed_anomaly_counts_only_if_it_is_named() -> None:
