@@ -9,7 +9,7 @@ from typing import TypedDict
 
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import Request
-from logproof.checkers.history.events.completeness import parse_kinds
+from logproof.checkers.history.events.completeness import MISSING_KINDS, parse_kinds
 from logproof.checkers.history.findings.failure_rule import parse_failure_rule
 from logproof.checkers.history.logs.settings import Isolation, Settings
 from logproof.checkers.history.reading.time_order import ORDERS, OrderBy
@@ -29,6 +29,7 @@ class LogOptions(TypedDict, total=False):
     isolation: Isolation | None
     ends_early: bool
     complete: str | Sequence[str]
+    missing: str | Sequence[str]
     order_by: OrderBy | None
     ignore: str | Sequence[str]
     fail_on: str | Sequence[str] | None
@@ -57,7 +58,10 @@ def request_of(options: CheckOptions, log: LogOptions) -> Request:
         pipelines=as_tuple(log.get("pipeline", ())),
         promise=log.get("promise", Settings().promise),
         complete=parse_kinds(as_tuple(log.get("complete", ())), "--complete"),
+        missing=parse_kinds(as_tuple(log.get("missing", ())), "--missing", MISSING_KINDS),
     )
+    if both := sorted(settings.complete & settings.missing):
+        raise UserError(f"--missing {both[0]} contradicts --complete {both[0]}; give one of them")
     rule = parse_failure_rule(",".join(as_tuple(names))) if (names := log.get("fail_on")) else options.rule
     if "inconsistent" in rule.names and options.level is None:
         raise UserError("--fail-on inconsistent needs --level, which says what to check")

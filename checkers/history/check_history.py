@@ -19,7 +19,7 @@ import numpy as np
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import find_violations
-from logproof.checkers.history.events.completeness import declared_kinds, ignored_declarations
+from logproof.checkers.history.events.completeness import COMMITS, declared_kinds, ignored_declarations
 from logproof.checkers.history.events.history import NIL, EventType, History, Json, Kind
 from logproof.checkers.history.findings.failure_rule import FailureRule
 from logproof.checkers.history.linearizability.all_cores import find_cores
@@ -108,7 +108,9 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
     checked = set_initial_value(history, models, options.initial)
     if "counter" in models:
         checked = with_nil_as_zero(checked)
-    settings = replace(options.settings, complete=options.settings.complete | declared_kinds(history))
+    settings = replace(
+        options.settings, complete=options.settings.complete | declared_kinds(history) - options.settings.missing
+    )
     if is_cut:
         checked = checked.prefix_before(uncovered.first)
         settings = replace(settings, drained=False)
@@ -158,7 +160,7 @@ def analyse_logs(history: History, settings: Settings, others: OtherFiles | None
     analysis = analyse(separate_restarts(with_ids), settings, others)
     # A file that only fetches sees the commits of the other files, also those that these have not recorded.
     sees_other_commits = others is not None and (others.commit or not np.any(history.kind == Kind.COMMIT))
-    has_all_commits = not settings.partial and not sees_other_commits
+    has_all_commits = not settings.partial and not sees_other_commits and COMMITS not in settings.missing
     return analysis, without_the_past(analysis.history, analysis.is_foreign_key, has_all_commits=has_all_commits)
 
 

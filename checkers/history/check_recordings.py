@@ -7,7 +7,7 @@ the checks of its transactions and of linearizability, with what the other files
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -19,13 +19,14 @@ from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Log, Status, digest, text_of
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
-from logproof.checkers.history.anomalies.allowed import allowed_in
+from logproof.checkers.history.anomalies.allowed import allowed_in, doubts_in
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.anomalies.groups.across_files import analyse_member, check_across_files
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.completeness import REBALANCES, declared_kinds
-from logproof.checkers.history.events.history import NONE, History, Json, Kind
+from logproof.checkers.history.events.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.events.outcomes import outcomes, rows_at_outcomes
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
 )
@@ -196,6 +197,7 @@ def _check_family(
         request.options.settings,
         subscribed=any(map(subscribes, histories.values())),
         partial=has_tools if request.partial is None else request.partial,
+        is_partial_by_default=has_tools and request.partial is None,
         isolation=request.isolation or ("read_uncommitted" if levels == {"read_uncommitted"} else "read_committed"),
     )
     if len(histories) == 1 and not has_tools and not settings.recreated:
@@ -292,7 +294,16 @@ def _other_files(order: Order, file: int, histories: Mapping[int, History]) -> O
     commit = np.any(ledger.commits.place >> LINE_BITS != file) or any(
         np.any(history.kind == Kind.COMMIT) for number, history in histories.items() if number != file
     )
-    return OtherFiles(order, file, frozenset(ledger.logs[log].topic for log in logs.tolist()), bool(commit))
+    late = (commit for number, history in histories.items() if number != file for commit in _late_commits(history))
+    topics = frozenset(ledger.logs[log].topic for log in logs.tolist())
+    return OtherFiles(order, file, topics, bool(commit), dict(sorted(late, reverse=True)))  # the lowest one stays
+
+
+def _late_commits(history: History) -> Iterator[tuple[str, int]]:
+    """Yield the partition and the offset of each commit whose outcome is unknown."""
+    rows, events = rows_at_outcomes(history, [Kind.COMMIT])
+    for row in rows[outcomes(history)[events] == EventType.INFO].tolist():
+        yield str(history.decode_key(int(history.key[row]))), int(history.offset[row])
 
 
 def _settings_of_part(history: History, settings: Settings, request: Request) -> Settings:
@@ -301,7 +312,7 @@ def _settings_of_part(history: History, settings: Settings, request: Request) ->
         settings,
         subscribed=subscribes(history) or (settings.subscribed and not len(choices_of_partitions(history))),
         isolation=request.isolation or isolation_of(history),
-        complete=settings.complete | declared_kinds(history),
+        complete=settings.complete | declared_kinds(history) - settings.missing,
     )
 
 
@@ -358,7 +369,7 @@ def _check_ledger(
         account=replace(account, notes=(*account.notes, *notes)),
         has_one_order=False,
         examined=_examined(ledger, account),
-        not_examined=(*_not_examined(ledger, parts), *groups.not_examined),
+        not_examined=(*_not_examined(ledger, parts), *groups.not_examined, *doubts_in(order, account.anomalies)),
         parts=tuple(analyses),
         members=tuple(members),
         fates=order.fates,

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from logproof.checkers.history.accounting.account import account_for
-from logproof.checkers.history.anomalies.allowed import allowed_anomalies, allowed_in
+from logproof.checkers.history.anomalies.allowed import allowed_anomalies, allowed_in, doubts_in
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.catalogue import anomalies_in
 from logproof.checkers.history.anomalies.groups.findings import check_groups
@@ -42,7 +42,8 @@ def with_anomalies(result: CheckResult, analysis: Analysis) -> CheckResult:
     anomalies = {**anomalies_in(analysis), **(account.anomalies if account else {})}
     allowed |= {name: reason for name, reason in groups.allowed.items() if name not in anomalies}
     anomalies |= {name: evidence for name, evidence in groups.anomalies.items() if name not in anomalies}
-    not_examined = (*result.not_examined, *groups.not_examined)
+    doubts = () if analysis.others else doubts_in(analysis.order, anomalies)
+    not_examined = (*result.not_examined, *groups.not_examined, *doubts)
     result = replace(
         result, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis, not_examined=not_examined
     )

@@ -14,7 +14,7 @@ from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import LEVELS
-from logproof.checkers.history.events.completeness import EVENT_KINDS
+from logproof.checkers.history.events.completeness import EVENT_KINDS, MISSING_KINDS
 from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.findings.failure_rule import (
     OTHER_FINDINGS,
@@ -97,6 +97,7 @@ def add_log_arguments(group: _ArgumentGroup) -> None:
     add_flag(group, "--ends-early", "allow unseen messages, because the consumers may not have polled everything")
     text = f"the files have every event of these kinds, with commas: {', '.join(EVENT_KINDS)}"
     add_list(group, "--complete", "KINDS", text)
+    add_list(group, "--missing", "KINDS", f"the files lack some events of these kinds: {', '.join(MISSING_KINDS)}")
     text = "the consumers' isolation level (default: as recorded, else read_committed for a history)"
     add("--isolation", choices=("read_committed", "read_uncommitted"), help=text)
     add_list(group, "--compacted", "TOPIC", "this topic is compacted")
@@ -117,6 +118,7 @@ def values(_subcommand: str) -> Values:
     return {
         "--model": {"": " ".join(MODELS)},
         "--complete": {"": " ".join(EVENT_KINDS)},
+        "--missing": {"": " ".join(MISSING_KINDS)},
         "--spec": {"": " ".join(NAMES)},
         "--fail-on": {"": " ".join((*SEVERITIES, *SEVERITY_OF, *OTHER_FINDINGS))},
     }

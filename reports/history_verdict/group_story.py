@@ -19,7 +19,6 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import GroupModel, model_of
-from logproof.checkers.history.anomalies.groups.senders import senders_of
 from logproof.checkers.history.anomalies.groups.steps import Consumer
 from logproof.checkers.history.anomalies.groups.tenures import Member
 from logproof.checkers.history.check_result import CheckResult
@@ -131,7 +130,7 @@ def find_event(analyses: list[Analysis], evidence: Evidence, reference: Json) ->
 def consumer_of(model: GroupModel, event: int) -> Consumer:
     """The consumer for which an event is recorded."""
     commit = next((one for one in model.offset_operations if one.event == event and one.commits), None)
-    return model.consumers.at(event) if commit is None else senders_of(model).consumer(commit)
+    return model.consumers.at(event) if commit is None else model.senders.consumer(commit)
 
 
 def is_of_member(model: GroupModel, event: int) -> bool:

@@ -97,6 +97,31 @@ def duplicate(fates: Fates) -> Sequence[Evidence]:
     return Findings(duplicated[np.lexsort((first, writer, messages.log[first], -copy_counts[duplicated]))], show)
 
 
+def has_recent_duplicate(fates: Fates) -> bool:
+    """Whether a payload is in its log more often than it was sent, apart from what an earlier run has left there.
+
+    What precedes the first acknowledged message of a log is of an earlier run, unless it looks like the first attempt
+    at the first batch: it ends with copies of recorded sends, and has fewer of them than were acknowledged.
+    """
+    messages = fates.messages
+    payloads = fates.payloads
+    if payloads is None:
+        return False
+    logs = len(fates.ledger.logs)
+    acknowledged = np.flatnonzero(messages.is_acknowledged)
+    first = first_in_groups(messages.log[acknowledged], logs, acknowledged, NONE)
+    sent = payloads.count_sends(~payloads.is_failed)
+    is_surplus = np.zeros(len(messages), bool)
+    is_surplus[payloads.copies] = ((sent > 0) & (payloads.count_copies(fates.is_committed) > sent))[payloads.of_copy]
+    is_surplus &= fates.is_committed & ~messages.is_acknowledged
+    is_surplus &= ~np.isin(messages.log, fates.ledger.sends.log[fates.ledger.sends.is_guessed])  # acks=0 never retries
+    is_earlier = np.arange(len(messages)) < first[messages.log]
+    earlier_copies = np.bincount(messages.log[is_surplus & is_earlier], minlength=logs)
+    is_short = earlier_copies < np.bincount(messages.log[acknowledged], minlength=logs)
+    is_retry = (earlier_copies > 0) & is_surplus[first - 1] & is_short
+    return bool(np.any(is_surplus & ~is_earlier) or is_retry.any())
+
+
 def phantom_read(fates: Fates) -> Sequence[Evidence]:
     """The payloads that nobody sent, where all sends are known. Those that were delivered most often come first."""
     messages = fates.messages

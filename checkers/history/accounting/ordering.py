@@ -30,7 +30,7 @@ from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import LINE_MASK, UNKNOWN, Marks, Offsets, Records, Reset, Status
 from logproof.checkers.history.accounting.payloads import has_all_sends
 from logproof.checkers.history.accounting.runs import has_listener, last_assignment_line
-from logproof.checkers.history.events.completeness import SEEKS
+from logproof.checkers.history.events.completeness import REBALANCES, SEEKS
 from logproof.checkers.history.events.grouping import (
     Bools,
     Columns,
@@ -140,6 +140,8 @@ class Order:
         nothing.
         """
         ledger = self._ledger
+        if not self.fates.settings.missing.isdisjoint((SEEKS, REBALANCES)):
+            return np.zeros(len(steps.delta), bool)
         is_declared: Bools = ledger.records_all(SEEKS)[ledger.deliveries.client[steps.after]]
         if not np.any(ledger.resets.offset == Reset.SEEKS):
             return is_declared

@@ -7,13 +7,18 @@ allows. What subscribe allows holds only for the processes and keys that it conc
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 
+import numpy as np
+
 from logproof.checkers.history.accounting.evidence import gravest_ignored_seeks
+from logproof.checkers.history.accounting.ledger import Reset
+from logproof.checkers.history.accounting.message_anomalies import has_recent_duplicate
 from logproof.checkers.history.accounting.ordering import Order
-from logproof.checkers.history.events.completeness import REBALANCES, SEEKS, undeclared
+from logproof.checkers.history.events.completeness import REBALANCES, SEEKS, SENDS, undeclared, unless_missing
 from logproof.checkers.history.logs.settings import Settings
+from logproof.checkers.results.scope import NotExamined
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +88,12 @@ ALLOWED: tuple[Allowance, ...] = (
         "a producer that was not recorded may have sent the same payload",
     ),
     Allowance(
+        ("committed_offset_regression",),
+        lambda settings: SEEKS in settings.missing,
+        "with --missing seeks",
+        "a member may have gone back on purpose, or the offset may have been reset",
+    ),
+    Allowance(
         ("unseen",),
         lambda settings: not settings.drained,
         "if consumers did not poll to the end",
@@ -119,3 +130,25 @@ def allowed_in(order: Order) -> dict[str, str]:
     if is_explained:
         reasons["poll_ignores_seek"] = undeclared(REBALANCES, "a rebalance may have undone the seek")
     return reasons
+
+
+def doubts_in(order: Order, found: Collection[str]) -> Iterator[NotExamined]:
+    """The anomalies that are allowed only because of events which nobody has recorded, or has declared missing."""
+    fates = order.fates
+    settings = fates.settings
+    allowed = allowed_in(order)
+    for name, skips in (("poll_skip", True), ("nonmonotonic_poll", False)):
+        if name in allowed and SEEKS not in settings.missing and REBALANCES not in settings.missing:
+            steps, _ = order.gravest_polls(skips=skips)
+            if len(steps.delta) and order.has_no_rebalance(steps).any():
+                yield NotExamined(name, unless_missing(SEEKS, allowed[name]))
+    has_observer = np.any(fates.ledger.resets.offset == Reset.OWNS)
+    if "poll_ignores_seek" in allowed and REBALANCES not in settings.missing and not has_observer:
+        yield NotExamined("poll_ignores_seek", unless_missing(REBALANCES, allowed["poll_ignores_seek"]))
+    may_lack_sends = settings.is_declared_partial and SENDS not in settings.complete
+    if "duplicate" in found and "duplicate" in allowed and not may_lack_sends and has_recent_duplicate(fates):
+        why = (
+            "a payload is at more offsets than it was sent, which only a producer that is not recorded would explain. "
+            "If there is one, use --partial; if there is none, use --no-partial"
+        )
+        yield NotExamined("duplicate", why)

@@ -15,7 +15,7 @@ Left out: records without a value, which can't be told apart.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, TypeVar
@@ -83,6 +83,8 @@ class OtherFiles:
     """The topics to which they send."""
     commit: bool
     """Whether the processes may commit offsets."""
+    late_commits: Mapping[str, int] = field(default_factory=dict)
+    """For each partition, the lowest offset of their commits that have timed out, and so may arrive at any time."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -14,7 +14,6 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import grouped, model_of
-from logproof.checkers.history.anomalies.groups.senders import senders_of
 from logproof.checkers.history.events.event_fields import events_with_field, int_field, string_field
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.history.events.history import NONE, EventType, History, Kind
@@ -167,5 +166,4 @@ def commits(analysis: Analysis) -> Iterator[tuple[int, GuardedAction]]:
             "writer": analysis.index(commit.event),
         }
         scopes: list[Scope] = [("key", group, commit.key), ("member", group, commit.member), ("member", group, None)]
-        begin = senders_of(model).sent_after(commit)
-        yield commit.event, GuardedAction(scopes, commit.generation, evidence, succeeded=True, begin=begin)
+        yield commit.event, GuardedAction(scopes, commit.generation, evidence, succeeded=True, begin=commit.begin)

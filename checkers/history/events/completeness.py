@@ -3,11 +3,14 @@
 A missing event shows nothing, unless the recording says that it has all of that kind. A consumer that goes back in its
 log is wrong only if it did not seek, and one that gets no records only if it did not pause. So an event may have the
 field `recorded_completely` with a list of kinds, and `--complete` declares kinds for all files.
+
+`--missing` says the opposite. If only an event that nobody has recorded can explain a history, and the user has said
+neither, there is no verdict.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, TypeGuard
 
 from logproof.checkers.history.events.history import History, Json
@@ -22,7 +25,10 @@ SEEKS: Final = "seeks"
 PAUSES: Final = "pauses"
 REBALANCES: Final = "rebalances"
 PROCESSING: Final = "processing"
+COMMITS: Final = "commits"
 EVENT_KINDS: Final = (SENDS, SEEKS, PAUSES, REBALANCES, PROCESSING)
+MISSING_KINDS: Final = (SEEKS, PAUSES, REBALANCES, COMMITS)
+"""The kinds that `--missing` takes. `--partial` says that sends are missing."""
 
 
 def is_declaration(value: Json) -> TypeGuard[list[str]]:
@@ -30,12 +36,12 @@ def is_declaration(value: Json) -> TypeGuard[list[str]]:
     return isinstance(value, list) and all(isinstance(kind, str) for kind in value)
 
 
-def parse_kinds(texts: Iterable[str], place: str) -> frozenset[str]:
+def parse_kinds(texts: Iterable[str], place: str, known: Sequence[str] = EVENT_KINDS) -> frozenset[str]:
     """The kinds in some texts, each of which may have several with commas. Raises UserError for an unknown one."""
     kinds = [kind.strip() for text in texts for kind in text.split(",")]
     for kind in kinds:
-        if kind not in EVENT_KINDS:
-            hint = hint_for(kind, EVENT_KINDS, f"choose from {', '.join(EVENT_KINDS)}")
+        if kind not in known:
+            hint = hint_for(kind, known, f"choose from {', '.join(known)}")
             raise UserError(f"{place}: {kind!r} is no kind of event; {hint}")
     return frozenset(kinds)
 
@@ -72,5 +78,10 @@ def declaration(*kinds: str) -> dict[str, Json]:
 
 
 def undeclared(kind: str, doubt: str) -> str:
-    """The reason why a finding is only a note. It names the declaration that would make it a violation."""
+    """The reason why a finding is no violation. It names the declaration that would make it one."""
     return f"without --complete {kind}: {doubt}"
+
+
+def unless_missing(kind: str, doubt: str) -> str:
+    """The reason why there is no verdict, with the option that accepts an explanation by unrecorded events."""
+    return f"{doubt}. If the recording lacks {kind}, use --missing {kind}"

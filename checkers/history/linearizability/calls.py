@@ -16,7 +16,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
-from logproof.checkers.history.events.reported_commits import begins_of_reported_commits
 from logproof.checkers.history.formats.events import INPUT_KINDS
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 
@@ -145,15 +144,13 @@ def operations_of(history: History) -> OperationTable:
 def _earliest_invocations(history: History, alone: NDArray[np.intp]) -> NDArray[np.int64]:
     """The earliest time at which completions without an invocation may have been invoked.
 
-    That is right after the previous event of their process, unless a callback reports them.
+    That is right after the previous event of their process.
     """
     events = np.flatnonzero(np.isin(history.process, np.unique(history.process[alone])))
     events = events[np.argsort(history.process[events], kind="stable")]
     begins = np.zeros(len(history), np.int64)
     same_process = history.process[events[1:]] == history.process[events[:-1]]
     begins[events[1:][same_process]] = events[:-1][same_process] + 1
-    for commit, previous in begins_of_reported_commits(history).items():
-        begins[commit] = previous + 1
     return begins[alone]
 
 

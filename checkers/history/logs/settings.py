@@ -41,6 +41,14 @@ class Settings:
     """How often the pipelines must write the output of an input: "at-least-once" or "exactly-once"."""
     complete: frozenset[str] = frozenset()
     """The kinds of event that are recorded completely; see `checkers.history.events.completeness`."""
+    missing: frozenset[str] = frozenset()
+    """The kinds of event of which some have happened without being recorded."""
+    is_partial_by_default: bool = False
+    """Whether `partial` is only the default for the output of tools, and no statement of the user."""
+
+    @property
+    def is_declared_partial(self) -> bool:
+        return self.partial and not self.is_partial_by_default
 
 
 class PipelineNames(NamedTuple):

@@ -8,19 +8,19 @@ from dataclasses import replace
 import numpy as np
 
 from logproof.checkers.history.events.event_fields import string_field
+from logproof.checkers.history.events.first_polls import FirstPolls
 from logproof.checkers.history.events.grouping import Bools, number_pairs
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
-from logproof.checkers.history.events.reported_commits import FirstPolls
 
 
 def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits: bool) -> History:
     """The history in which results that unrecorded operations may explain are mere observations.
 
     These are the records of foreign keys at offsets that no acknowledgement has. Unless the history has all commits,
-    they are also the fetches of offsets that the group had not committed in it. And a group without any recorded
-    commit may commit automatically.
+    they are also the fetches of offsets that the group had not committed in it. And automatic commits have no call
+    that could be put in order, so they and the fetches that show them are left to the rules about groups.
     """
-    of_automatic_commits = list(_fetches_of_automatic_commits(history))
+    of_automatic_commits = list(_rows_of_automatic_commits(history))
     if has_all_commits and not is_foreign_key.any() and not of_automatic_commits:
         return history
     kind = history.kind.copy()
@@ -37,18 +37,29 @@ def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits
     return replace(history, kind=kind)
 
 
-def _fetches_of_automatic_commits(history: History) -> Iterator[int]:
-    """Yield the rows of fetches that return a position which polls have reached, in groups without a commit."""
+def _rows_of_automatic_commits(history: History) -> Iterator[int]:
+    """Yield the rows of commits without an invoke, and of the fetches that may show such a commit, recorded or not.
+
+    A group commits automatically unless it has commits and invokes all of them.
+    """
+    is_commit = history.kind == Kind.COMMIT
+    is_reported = is_commit & ((history.type != EventType.INVOKE) & (history.partner == NONE))[history.event]
+    reported = np.flatnonzero(is_reported).tolist()
+    yield from reported
     fetches = np.flatnonzero((history.kind == Kind.FETCH) & (history.offset != NIL)).tolist()
     if not fetches:
         return
-    commits = np.unique(history.event[history.kind == Kind.COMMIT]).tolist()
-    committing = {string_field(history, event, "group") for event in commits}
+
+    def label_of(row: int) -> tuple[str | None, int, int]:
+        return string_field(history, int(history.event[row]), "group"), int(history.key[row]), int(history.offset[row])
+
+    reports = {label_of(row) for row in reported if history.type[history.event[row]] != EventType.FAIL}
+    invoking = {string_field(history, event, "group") for event in np.unique(history.event[is_commit]).tolist()}
+    invoking -= {group for group, _, _ in reports}
     polls = FirstPolls(history)
     for row in fetches:
-        event = int(history.event[row])
-        is_silent = string_field(history, event, "group") not in committing
-        if is_silent and polls.is_position(int(history.key[row]), int(history.offset[row]), event):
+        group, key, offset = label = label_of(row)
+        if label in reports or (group not in invoking and polls.is_position(key, offset, int(history.event[row]))):
             yield row
 
 

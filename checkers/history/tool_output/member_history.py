@@ -43,6 +43,8 @@ class MemberHistory:
         self._growing: dict[tuple[str, Json], MemberEvent] = {}
         """The last poll and commit of each partition, if later lines may join them."""
         self._positions: dict[Json, int] = {}
+        self._committed: dict[Json, int] = {}
+        """The last commit of each partition since its last rebalance."""
         self._revoked_at: dict[Json, int | None] = {}
         """The position at which each partition was last revoked, if it is known."""
         self._line = 0
@@ -85,18 +87,28 @@ class MemberHistory:
         for key in keys:
             self._growing.pop(("poll", key), None)
             self._growing.pop(("commit", key), None)
+            self._committed.pop(key, None)
             if function == "revoked":
                 self._revoked_at[key] = self._positions.get(key)
 
     def poll(self, key: Json, first_offset: int, last_offset: int) -> None:
         self._end_silence()
-        self._grow("poll", key, first_offset).last_offset = last_offset
+        growing = self._growing.get(("poll", key))
+        step = self._grow("poll", key, first_offset)
+        step.last_offset = last_offset
+        if step is not growing:  # a commit must not come to stand before the poll of its records
+            self._growing.pop(("commit", key), None)
         self._positions[key] = last_offset + 1
 
     def commit(self, key: Json, offset: int) -> None:
         step = self._grow("commit", key, offset)
+        if offset > self._positions.get(key, offset):  # later polls must not hide that it was ahead of them
+            self._growing.pop(("poll", key), None)
         step.last_offset = offset
         position = self._revoked_at.get(key, NONE)
+        if offset < self._committed.get(key, offset + 1):  # nor must later commits hide how low it is
+            del self._growing["commit", key]
+        self._committed[key] = offset
         step.has_invoke = position is not None and offset > position
 
     def _grow(self, function: str, key: Json, offset: int) -> MemberEvent:

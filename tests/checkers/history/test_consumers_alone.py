@@ -45,6 +45,8 @@ def test_an_end_below_what_was_read_is_a_loss_unless_the_records_are_seen_again(
 def test_a_check_that_could_not_run_is_listed_and_unknown_if_it_is_named(check):
     assigned = [{"process": name, "type": "ok", "f": "assigned", "value": ["t-0"], "generation": 7} for name in "ab"]
     assigned = [event | {"group": "g"} for event in assigned]
+    assert check([*assigned, *poll("a", 1)], "--partial")[0] == 2  # the first owner reads on beside the second
+    assigned.reverse()
     code, output = check([*assigned, *poll("a", 1)], "--partial")
     assert (code, "Not examined: two_owners" in output) == (0, True)
     assert check([*assigned, *poll("a", 1)], "--partial", "--fail-on", "two_owners")[0] == 2

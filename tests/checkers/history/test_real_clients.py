@@ -51,7 +51,8 @@ def test_only_a_recorded_rebalance_or_seek_excuses_a_member_with_a_listener(chec
     actual, output = check(seek(0) + events)
     assert actual == code, output
     if start:
-        assert check(events)[0] == 0  # without any seek, its recorder may leave them out
+        assert check(events)[0] == 2 * code  # without any seek, its recorder may leave them out
+        assert check(events, "--missing", "seeks")[0] == 0
 
 
 @pytest.mark.parametrize("value", [{"t-0": "0"}, {"t-0": -2}, {"t": 0}, {"partition": 0, "offset": 0}, [["t-0", 0]], 0])
@@ -79,8 +80,8 @@ def test_a_member_polls_only_what_it_owns(check, events, code):
 def test_a_member_that_records_only_revocations_may_have_been_assigned_again(check):
     events = sends(1) + SUBSCRIBE + REVOKED + poll("a", 0)
     code, output = check(events)
-    assert (code, "without --complete rebalances" in output) == (0, True), output
-    assert check(events, "--complete", "rebalances")[0] == 1
+    assert (code, "without --complete rebalances" in output) == (2, True), output
+    assert [check(events, option, "rebalances")[0] for option in ("--complete", "--missing")] == [1, 0]
 
 
 @pytest.mark.parametrize("options", [(), JUMPS])
@@ -122,7 +123,7 @@ def delete_below(offset):
         (HAND_OVER + poll("b", 2), 2, 2),
         (HAND_OVER + ASSIGNED + poll("a", 2), 2, 0),
         (HAND_OVER + call("admin", "fetch", ["t-0"], {"t-0": 1}, group="g") + ASSIGNED + poll("a", 2), 2, 2),
-        (HAND_OVER + poll("b", 1) + ASSIGNED + poll("a", 2), 0, 0),
+        (HAND_OVER + poll("b", 1) + ASSIGNED + poll("a", 2), 2, 0),  # b has not committed what it has read
     ],
 )
 def test_a_group_that_resumes_beyond_an_acknowledged_message_does_not_hold(check, events, whole, partial):

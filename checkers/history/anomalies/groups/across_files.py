@@ -15,6 +15,7 @@ from logproof.checkers.history.anomalies.groups.owners import two_owners_across_
 from logproof.checkers.history.anomalies.groups.processing import commits_before_processing
 from logproof.checkers.history.anomalies.groups.regressions import regressions_across_files, regressions_of_tool
 from logproof.checkers.history.anomalies.groups.unassigned import unassigned_commits_across_files
+from logproof.checkers.history.anomalies.groups.unexplained_offsets import unexplained_offsets
 from logproof.checkers.history.anomalies.groups.work import work_across_files
 from logproof.checkers.history.events.completeness import PAUSES
 from logproof.checkers.history.events.history import History
@@ -53,7 +54,7 @@ def check_across_files(order: Order, histories: Sequence[Analysis], members: Seq
     for name, rule in RULES_OF_TOOLS.items():
         for model in models[len(histories) :]:
             results.setdefault(name, []).extend(with_file(model, rule(model)))
-    findings = GroupFindings()
+    findings = GroupFindings(order.fates.settings.missing, not_examined=[*unexplained_offsets(models)])
     for name, own in results.items():
         findings.add(name, own)
     return findings

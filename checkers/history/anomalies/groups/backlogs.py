@@ -12,7 +12,7 @@ from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import GroupModel, model_of
 from logproof.checkers.history.anomalies.groups.steps import Consumer
 from logproof.checkers.history.events.grouping import Bools, Ints
-from logproof.checkers.history.events.history import NIL, NONE, EventType
+from logproof.checkers.history.events.history import NIL, NONE, EventType, Kind
 from logproof.checkers.history.logs.subscriptions import events_of
 
 
@@ -97,6 +97,30 @@ def backlogs_of(model: GroupModel, group: str | None, left_out: Collection[Consu
                 has_position=bool(passed[log] != NIL),
                 is_from_other_file=first >> LINE_BITS != file_of(model),
             )
+
+
+def lags_of(model: GroupModel, group: str | None) -> Iterator[Backlog]:
+    """The backlogs that only end offsets show: a log has grown beyond the position of a group, or its first known end.
+
+    The last offset may be the marker of a transaction. Logs with recorded transactions, which may abort, are left out.
+    """
+    fates = model.analysis.fates
+    ends = fates.ledger.answered_ends
+    if not len(ends):
+        return
+    history = model.history
+    passed = last_passed_offsets(model, group, ())
+    transactional = set(history.key[(history.kind == Kind.SEND) & events_of(history, "txn")[history.event]].tolist())
+    for key, log in enumerate(model.analysis.log_of_key.tolist()):
+        answers = ends.where(ends.log == log)
+        if not len(answers) or key in transactional or fates.removal.logs[log]:
+            continue
+        position = int(answers.offset[0] if passed[log] == NIL else passed[log] + 1)
+        places = answers.place[answers.offset > position + 1]
+        if len(places):
+            own = (places[places >> LINE_BITS == file_of(model)] & LINE_MASK).tolist() or [NONE]
+            size = int(answers.offset.max()) - position
+            yield Backlog(key, position, size, own[0], own[-1], bool(passed[log] != NIL), own[0] == NONE)
 
 
 def readable_at(model: GroupModel, key: int, acknowledgement: int) -> int:

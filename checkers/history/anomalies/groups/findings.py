@@ -7,7 +7,7 @@ rule has cases without an excuse, only these are reported. The rules that are al
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -21,6 +21,8 @@ from logproof.checkers.history.anomalies.groups.progress import stalled_group
 from logproof.checkers.history.anomalies.groups.repeats import needless_repeat
 from logproof.checkers.history.anomalies.groups.seeks import unconfirmed_seeks
 from logproof.checkers.history.anomalies.groups.unassigned import unassigned_commit, unassigned_poll
+from logproof.checkers.history.anomalies.groups.unexplained_offsets import unexplained_offsets
+from logproof.checkers.history.events.completeness import unless_missing
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.results.scope import NotExamined
 
@@ -42,6 +44,8 @@ GROUP_RULES: Final[dict[str, Callable[[GroupModel], Iterable[Case | NotExamined]
 class GroupFindings:
     """The anomalies by name, the reasons for those that are only notes, and what the history leaves open."""
 
+    missing: Collection[str]
+    """The kinds of event that the user has declared missing."""
     anomalies: dict[str, list[Evidence]] = field(default_factory=dict)
     allowed: dict[str, str] = field(default_factory=dict)
     not_examined: list[NotExamined] = field(default_factory=list)
@@ -54,7 +58,11 @@ class GroupFindings:
             self.anomalies[name] = certain
         elif cases:
             cases.sort(key=lambda case: not case.is_doubt)
-            doubts = dict.fromkeys(case.excuse for case in cases if case.is_doubt)
+            doubts = dict.fromkeys(
+                unless_missing(case.lacks, case.excuse) if case.lacks else case.excuse
+                for case in cases
+                if case.is_doubt and case.lacks not in self.missing
+            )
             self.not_examined += (NotExamined(name, doubt) for doubt in doubts)
             self.anomalies[name] = [case.evidence for case in cases]
             self.allowed[name] = "; ".join(dict.fromkeys(case.excuse for case in cases))
@@ -62,7 +70,9 @@ class GroupFindings:
 
 def check_groups(analysis: Analysis) -> GroupFindings:
     model = model_of(analysis)
-    findings = GroupFindings()
+    findings = GroupFindings(analysis.settings.missing)
     for name, rule in GROUP_RULES.items():
         findings.add(name, list(rule(model)))
+    if analysis.others is None:
+        findings.not_examined += unexplained_offsets([model])
     return findings

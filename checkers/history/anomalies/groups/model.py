@@ -20,6 +20,7 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups import steps
+from logproof.checkers.history.anomalies.groups.senders import Senders
 from logproof.checkers.history.anomalies.groups.steps import (
     Choice,
     Consumer,
@@ -31,9 +32,9 @@ from logproof.checkers.history.anomalies.groups.steps import (
 )
 from logproof.checkers.history.anomalies.groups.tenures import Member, Tenure, Tenures
 from logproof.checkers.history.events.grouping import Bools, Evidence, Ints
-from logproof.checkers.history.events.history import NIL, NONE, Json
+from logproof.checkers.history.events.history import NIL, NONE, EventType, Json
 from logproof.checkers.history.faults import FaultPeriod, faults_of
-from logproof.checkers.history.logs.subscriptions import PauseEvent, pause_events
+from logproof.checkers.history.logs.subscriptions import PauseEvent, events_of, pause_events
 
 Item = TypeVar("Item")
 Label = TypeVar("Label", bound=Hashable)
@@ -47,12 +48,14 @@ class Case(NamedTuple):
     """Where a rule is broken. If what the history does not record may explain that, `excuse` says how.
 
     A case with an excuse is a note, and the history still holds. If `is_doubt`, the case is a clear sign of a fault
-    despite its excuse, such as a stall of minutes, and the verdict is at best unknown.
+    despite its excuse, such as a stall of minutes, and the verdict is at best unknown. If the excuse is an event that
+    nobody has recorded, `lacks` is its kind, and `--missing` with that kind ends the doubt.
     """
 
     evidence: Evidence
     excuse: str = ""
     is_doubt: bool = False
+    lacks: str = ""
 
 
 def grouped(items: Iterable[Item], label_of: Callable[[Item], Label]) -> dict[Label, list[Item]]:
@@ -132,6 +135,12 @@ class GroupModel:
         return grouped(with_offsets, lambda delivery: (delivery.consumer, delivery.key))
 
     @cached_property
+    def deliveries_by_partition(self) -> dict[GroupPartition, list[Delivery]]:
+        """The deliveries that have offsets."""
+        with_offsets = (delivery for delivery in self.deliveries if len(delivery.offsets))
+        return grouped(with_offsets, lambda delivery: (delivery.consumer.group, delivery.key))
+
+    @cached_property
     def last_deliveries(self) -> dict[tuple[Consumer, int], int]:
         """The event at which each consumer last received records of each key."""
         return {(delivery.consumer, delivery.key): delivery.end for delivery in self.deliveries}
@@ -153,8 +162,12 @@ class GroupModel:
     # ----------------------------------------------------------------------------------------------- what is committed
 
     @cached_property
+    def senders(self) -> Senders:
+        return Senders(self)
+
+    @cached_property
     def offset_operations(self) -> list[OffsetOperation]:
-        return list(steps.offset_operations(self.analysis, self.consumers))
+        return self.senders.with_begins(steps.offset_operations(self.analysis, self.consumers))
 
     @cached_property
     def commits(self) -> list[OffsetOperation]:
@@ -171,6 +184,14 @@ class GroupModel:
     @cached_property
     def faults(self) -> tuple[FaultPeriod, ...]:
         return faults_of(self.history)
+
+    @cached_property
+    def failures(self) -> dict[Consumer, list[int]]:
+        """The events at which each consumer crashed or was fenced, or its commit or transaction did not succeed."""
+        history = self.history
+        has_failed = np.isin(self.analysis.outcome, (EventType.FAIL, EventType.INFO))
+        is_failure = events_of(history, "crash", "fenced") | (events_of(history, "commit", "txn") & has_failed)
+        return grouped(np.flatnonzero(is_failure).tolist(), self.senders.consumer_at)
 
     @cached_property
     def healed_at(self) -> int | None:

@@ -18,14 +18,16 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, starmap
 
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
-from logproof.checkers.history.anomalies.groups.senders import senders_of
 from logproof.checkers.history.anomalies.groups.steps import Delivery
 from logproof.checkers.history.anomalies.groups.work import Work, work_of
 from logproof.checkers.history.events.completeness import REBALANCES, SEEKS, undeclared
 from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import NONE
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
+TURNS_MIN = 4
+"""Two members read in turns if each has read twice."""
 LINGER_SECONDS_MAX = 300
 """The default of max.poll.interval.ms. Without a fault, no expelled member should go on reading for longer."""
 UNRECORDED_REBALANCE = undeclared(REBALANCES, "the partition may have gone back and forth in unrecorded rebalances")
@@ -38,6 +40,7 @@ REVOKED_LATE_IN_OTHER_FILE = (
     "partition up only in that owner's generation, but it may have been expelled"
 )
 OUTDATED_OFFSET = "in different generations: the next owner may have been given an outdated offset, and began too low"
+NO_EXPULSION = "if one member was expelled: both read the partition, but neither loses it or has a commit refused"
 UNRECORDED_RESET = undeclared(SEEKS, "one member may have followed the other after a reset of the committed offset")
 
 
@@ -76,13 +79,14 @@ def judge_overlap(one: Work, other: Work, own_works: Sequence[Work]) -> Case | N
     """What shows that a former owner was not expelled. `own_works` are all of its tenures."""
     model = one.model
     has_all_rebalances = REBALANCES in model.settings.complete or not model.settings.partial
+    has_all_rebalances &= REBALANCES not in model.settings.missing
     assignments = one.tenure.begin.event, other.tenure.begin.event
     has_generations = one.has_generation and other.has_generation
     commits = [commit.event for commit in (one.commit_after(other), other.commit_after(one)) if commit]
     events = commits if len(commits) == 2 and not has_generations else early_handover(one, other, own_works)
     if events:
         evidence = describe_owners(one, other) | {"operations": model.indexes(*sorted((*assignments, *events)))}
-        return Case(evidence, "" if has_all_rebalances else UNRECORDED_REBALANCE, is_doubt=one.tenure.is_revoked)
+        return Case(evidence, "" if has_all_rebalances else UNRECORDED_REBALANCE, is_doubt=True, lacks=REBALANCES)
     if has_generations and (poll := poll_beside(one, other)) and (revoked := late_revocation(one, other)):
         evidence = describe_owners(one, other) | {"operations": model.indexes(*assignments, poll.end, revoked)}
         return Case(evidence, REVOKED_LATE, is_doubt=True)
@@ -94,7 +98,38 @@ def judge_overlap(one: Work, other: Work, own_works: Sequence[Work]) -> Case | N
             "expelled"
         )
         return NotExamined("two_owners", why)
+    if poll := poll_without_expulsion(one, other):
+        evidence = describe_owners(one, other) | {"operations": model.indexes(*assignments, poll.end)}
+        return Case(evidence, NO_EXPULSION, is_doubt=True, lacks=REBALANCES)
     return None
+
+
+def poll_without_expulsion(one: Work, other: Work) -> Delivery | None:
+    """A poll of the former owner beside the next one, if nothing says that either of them was expelled.
+
+    An expelled member reads on until it notices. Then it loses its partitions, or a commit of it fails. A plain
+    revocation may stand for that loss, unless the two have read in turns and tell no generations.
+    """
+    model = one.model
+    poll = poll_beside(one, other)
+    if poll is None or one.tenure.is_lost or other.tenure.is_lost:
+        return None
+    handover = other.tenure.begin.event
+    failures = (event for work in (one, other) for event in model.failures.get(work.tenure.consumer, ()))
+    if any(event > handover for event in failures) or any(fault.begin < poll.end for fault in model.faults):
+        return None
+    if one.tenure.end is None:
+        may_notice_later = not model.settings.drained and len(turns_of(one, other, handover)) < TURNS_MIN
+        return None if may_notice_later or other.tenure.has_ended_before(poll.begin) else poll
+    has_generations = one.has_generation and other.has_generation
+    return poll if not has_generations and len(turns_of(one, other, handover)) >= TURNS_MIN else None
+
+
+def turns_of(one: Work, other: Work, after: int = NONE) -> list[Delivery]:
+    """The first delivery of each stretch in which only one of two members has read."""
+    later = (delivery for delivery in (*one.deliveries, *other.deliveries) if delivery.end > after)
+    deliveries = sorted(later, key=lambda delivery: delivery.end)
+    return [next(turn) for _, turn in groupby(deliveries, lambda delivery: delivery.consumer)]
 
 
 def poll_beside(one: Work, other: Work) -> Delivery | None:
@@ -116,9 +151,8 @@ def early_handover(one: Work, other: Work, own_works: Sequence[Work]) -> list[in
     poll = poll_beside(one, other)
     if poll is None or not is_successor:
         return []
-    senders = senders_of(one.model)
     kept = (work for work in own_works if work is not one and work.tenure.begin.event < handover.event)
-    commits = (commit.event for work in kept for commit in work.commits if senders.sent_after(commit) > handover.event)
+    commits = (commit.event for work in kept for commit in work.commits if commit.begin > handover.event)
     commit = min(commits, default=None)
     return [] if commit is None else [poll.end, commit]
 
@@ -135,9 +169,8 @@ def late_revocation(one: Work, other: Work) -> int | None:
 def seconds_in_turns(one: Work, other: Work) -> int:
     """How long two members have read in turns, if that is longer than an expelled member lingers. Otherwise 0."""
     model = one.model
-    deliveries = sorted((*one.deliveries, *other.deliveries), key=lambda delivery: delivery.end)
-    turns = [next(turn) for _, turn in groupby(deliveries, lambda delivery: delivery.consumer)]
-    if len(turns) < 4 or model.faults:
+    turns = turns_of(one, other)
+    if len(turns) < TURNS_MIN or model.faults:
         return 0
     seconds = model.seconds_between(turns[1].end, turns[-2].end) or 0
     return seconds if seconds > LINGER_SECONDS_MAX else 0
@@ -190,13 +223,19 @@ def common_poll(one: Work, other: Work) -> Delivery | None:
 
 
 def judge_crossing(one: Work, other: Work) -> Case | None:
+    _, name = one.partition
+    other_files = filter(None, (work.model.analysis.others for work in (one, other)))
+    if any(files.late_commits.get(name) in (one.first_offset, other.first_offset) for files in other_files):
+        return None
     places = [model.place(commit.event) for model, commit in filter(None, (one.last_commit, other.last_commit))]
     evidence = describe_owners(one, other) | {"operations": places}
+    settings = one.model.analysis.fates.settings
     has_all_seeks = all(SEEKS in work.model.settings.complete for work in (one, other))
+    has_all_seeks &= SEEKS not in settings.missing
+    is_doubt = has_all_seeks or not settings.is_declared_partial  # which lets a member start anywhere
     if not (one.has_generation and other.has_generation):
-        return Case(evidence, "" if has_all_seeks else UNRECORDED_RESET)
-    has_faults = any(work.model.faults for work in (one, other))
-    return Case(evidence, OUTDATED_OFFSET, is_doubt=True) if has_all_seeks and not has_faults else None
+        return Case(evidence, "" if has_all_seeks else UNRECORDED_RESET, is_doubt, lacks=SEEKS)
+    return Case(evidence, OUTDATED_OFFSET, is_doubt=True, lacks=SEEKS) if is_doubt else None
 
 
 def crossing_pairs(rivals: Sequence[Work]) -> Iterator[tuple[Work, Work]]:

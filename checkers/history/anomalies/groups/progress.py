@@ -2,7 +2,7 @@
 
 A history is finite, so the rule rests on the setting that consumers had time to finish, which `--ends-early` takes
 back. Messages that nobody has read are `unseen`. This rule is about the others, so that one reader can't hide another.
-In a partial recording, which allows `unseen`, it is about both.
+In a partial recording, which allows `unseen`, it is about both. Where no sends are recorded, end offsets show a lag.
 
 A stall is a violation if nothing that may be missing from the history explains it. Otherwise a short stall is a note,
 and a lasting one makes the verdict unknown.
@@ -16,7 +16,13 @@ from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from heapq import nlargest
 
-from logproof.checkers.history.anomalies.groups.backlogs import Backlog, backlogs_of, begins_at_start, is_of_tool
+from logproof.checkers.history.anomalies.groups.backlogs import (
+    Backlog,
+    backlogs_of,
+    begins_at_start,
+    is_of_tool,
+    lags_of,
+)
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Consumer, Polls
 from logproof.checkers.history.anomalies.groups.tenures import STOPS, Tenure
@@ -42,10 +48,13 @@ UNRECORDED_SUBSCRIPTION = "without a subscribe: no member gets the partition, bu
 KEPT_PAUSE = "after a pause: it may have outlasted the rebalance, as in librdkafka. Record the pause again, or a resume"
 INTERRUPTED = f"if rebalances have held it up: the owners of the partition have long polled in vain. {ADVICE}"
 PARTIAL = f"with --partial: the owner of the partition has long polled in vain, but may only be behind. {ADVICE}"
+LAG = f"by its end offsets alone: the log has grown while the partition's owner has long polled in vain. {ADVICE}"
 OTHER_FILE = f"with several files: a member in another file may have had the partition. {ADVICE}"
 WRITTEN_LATER = f"with several files: the messages may have been written after the last poll. {ADVICE}"
 BEGUN_AT_END = undeclared(PAUSES, "the group never gets the partition, but may have paused it, or begun at its end")
 LATEST = "with auto.offset.reset=latest: the group never gets the partition. If it began at the end, record its commit"
+LACKS = {UNRECORDED_PAUSE: PAUSES, KEPT_PAUSE: PAUSES, UNRECORDED_OWNER: REBALANCES}
+"""The kind of unrecorded event on which an excuse rests."""
 
 
 def stalled_group(model: GroupModel) -> Iterator[Case | NotExamined]:
@@ -59,12 +68,16 @@ def stalled_group(model: GroupModel) -> Iterator[Case | NotExamined]:
         backlogs = list(backlogs_of(model, group, ()))
         for backlog in backlogs:
             stall = Stall(model, members, backlog)
-            yield from stall.judge_owners(PARTIAL) if is_partial else stall.judge()
+            yield from (stall.judge_owners(PARTIAL) or stall.judge_silence(PARTIAL)) if is_partial else stall.judge()
+        judged = {backlog.key for backlog in backlogs}
+        for lag in lags_of(model, group):
+            if lag.key not in judged:
+                stall = Stall(model, members, lag)
+                yield from stall.judge_owners(LAG) or stall.judge_silence(LAG)
         final_readers = final_readers_of(model, members)
         others = [member for member in members if member not in final_readers]
         if is_partial or not final_readers or not others:
             continue
-        judged = {backlog.key for backlog in backlogs}
         for backlog in backlogs_of(model, group, final_readers):
             if backlog.key not in judged:
                 yield from Stall(model, others, backlog, has_final_reader=True).judge()
@@ -136,7 +149,7 @@ class Stall:
     def _judge_stall(self, readers: list[Consumer], waits: list[Wait], *, is_silent: bool, is_lasting: bool) -> Case:
         longest = max((wait.empty_polls if is_silent else wait.polls for wait in waits), key=len)
         if excuse := self._excuse(readers, waits, is_silent=is_silent):
-            return Case(self._evidence(longest), excuse, is_doubt=is_lasting)
+            return Case(self._evidence(longest), excuse, is_doubt=is_lasting, lacks=LACKS.get(excuse, ""))
         if self._model.analysis.others:
             excuse = WRITTEN_LATER if self._backlog.readable_at == NONE else OTHER_FILE
         return Case(self._evidence(longest), excuse, is_doubt=True)
@@ -157,7 +170,7 @@ class Stall:
         polls = max((wait.polls for wait in waits), key=len)
         is_earliest = begins_at_start(model, self._group)
         if was_waiting or is_earliest or (is_earliest is None and all(map(self._is_lasting, waits))):
-            return Case(self._evidence(polls), LATEST if is_declared else BEGUN_AT_END, is_doubt=True)
+            return Case(self._evidence(polls), LATEST if is_declared else BEGUN_AT_END, is_doubt=True, lacks=PAUSES)
         unread = (
             f"the group {self._group} has not read {quantity(backlog.size, 'acknowledged message')} of "
             f"{model.analysis.key(backlog.key)}, from offset {backlog.offset}, and a member ends with "
@@ -182,11 +195,23 @@ class Stall:
         is_lasting = any(map(self._is_lasting, waits)) or (is_long and backlog.readable_at != NONE)
         if not is_lasting or not (backlog.has_position or begins_at_start(model, self._group) is not False):
             return []
-        return [
-            Case(
-                self._evidence(polls), excuse if PAUSES in model.settings.complete else UNRECORDED_PAUSE, is_doubt=True
-            )
-        ]
+        return [self._doubt(polls, excuse)]
+
+    def judge_silence(self, excuse: str) -> list[Case]:
+        """A doubt if no listener names an owner, and the members that have read the partition long get nothing."""
+        model = self._model
+        key = self._backlog.key
+        readers = {one: since for one, since in self._readers().items() if (one, key) in model.last_deliveries}
+        waits = [self._wait_of(reader, since) for reader, since in readers.items()]
+        if (self._group, key) in model.tenures_by_partition or not waits or REBALANCES in model.settings.missing:
+            return []
+        is_silent = all(wait.is_long_silence and self._is_lasting(wait) for wait in waits)
+        return [self._doubt(max((wait.polls for wait in waits), key=len), excuse)] if is_silent else []
+
+    def _doubt(self, polls: list[int], excuse: str) -> Case:
+        if PAUSES in self._model.settings.complete:
+            return Case(self._evidence(polls), excuse, is_doubt=True)
+        return Case(self._evidence(polls), UNRECORDED_PAUSE, is_doubt=True, lacks=PAUSES)
 
     def _judge_neighbours(self) -> list[Case]:
         """A doubt if members that record no `subscribe` have long read only the other partitions of the topic."""

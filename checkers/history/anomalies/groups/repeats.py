@@ -1,118 +1,77 @@
-"""The rule about repeats: without a fault, the next owner of a partition gets no record that the group has had.
+"""The rule about repeats: the next owner of a partition gets no record that the group has had and committed.
 
 Example: A polls offsets 0 to 3, commits 2, and gives the partition up. If B begins at 2, it repeats what A did not
 commit, which at-least-once delivery allows. If B begins at 0, only a seek or a reset of the offset can explain that.
 
 Source: the rule `resumes_at_commit` of `specs.offsets.contract`.
-Left out: consumers without a listener. A repeat within one tenure is `nonmonotonic_poll`.
+Left out: consumers that assign themselves their partitions. A repeat within one tenure is `nonmonotonic_poll`.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import defaultdict
 from collections.abc import Iterator
 
-import numpy as np
-
-from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, grouped
-from logproof.checkers.history.anomalies.groups.steps import Delivery, OffsetOperation
-from logproof.checkers.history.anomalies.groups.tenures import Tenure
+from logproof.checkers.history.anomalies.groups.model import Case, GroupModel
+from logproof.checkers.history.anomalies.groups.starts import Start, find_starts
+from logproof.checkers.history.anomalies.groups.steps import Delivery
 from logproof.checkers.history.events.completeness import SEEKS, undeclared
 from logproof.checkers.history.events.grouping import Evidence
-from logproof.checkers.history.events.history import NONE, EventType
-from logproof.checkers.history.logs.subscriptions import events_of
 
 UNCOMMITTED = "with at-least-once delivery: the last owner had not committed these records"
-AFTER_MISHAP = (
-    "after a member has failed: the records were committed, but a fault that is not recorded may have hit the "
-    "coordinator too"
-)
+AFTER_MISHAP = "after a fault: the records were committed, but the fault may have reset the offset"
+WITHOUT_LISTENER = "without a listener: the records were committed, but a seek or a reset may not have been recorded"
 UNRECORDED_SEEK = undeclared(SEEKS, "a seek or a reset of the offset may not have been recorded")
 
 
 def needless_repeat(model: GroupModel) -> Iterator[Case]:
-    """Tenures whose first poll returns a record that the group has had, with no fault and no seek in between."""
-    if not model.tenures.reports:
-        return
-    mishaps = mishaps_by_group(model)
-    successful = (delivery for delivery in model.deliveries if delivery.is_ok and len(delivery.offsets))
-    for (group, key), deliveries in grouped(successful, lambda one: (one.consumer.group, one.key)).items():
-        begun = set[Tenure]()
-        highest = NONE
-        for number, delivery in enumerate(deliveries if group is not None else ()):
-            tenure = model.tenures.last(delivery.consumer, key, delivery.end)
-            offset = delivery.offsets[0]
-            if tenure is not None and tenure not in begun:
-                begun.add(tenure)
-                before = reversed(deliveries[:number]) if offset <= highest else ()
-                earlier = next((other for other in before if other.offsets[0] <= offset <= other.offsets[-1]), None)
-                if earlier and (case := judge_repeat(model, tenure, (earlier, delivery), mishaps[group])):
-                    yield case
-            highest = max(highest, delivery.offsets[-1])
+    """Members that begin with a record which the group has had, with no seek in between."""
+    for start in model.analysis.compute_once(find_starts):
+        offset = start.offset
+        if start.highest_before >= offset:
+            earlier = next(
+                (one for one in start.earlier_deliveries() if one.offsets[0] <= offset <= one.offsets[-1]), None
+            )
+            if earlier and (case := judge_repeat(model, start, earlier)):
+                yield case
 
 
-def mishaps_by_group(model: GroupModel) -> defaultdict[str | None, list[int]]:
-    """The events at which a member crashed or was fenced, or at which its commit or transaction did not succeed."""
-    history = model.history
-    has_failed = np.isin(model.analysis.outcome, (EventType.FAIL, EventType.INFO))
-    is_mishap = events_of(history, "crash", "fenced") | (events_of(history, "commit", "txn") & has_failed)
-    mishaps = defaultdict[str | None, list[int]](list)
-    for event in np.flatnonzero(is_mishap).tolist():
-        mishaps[model.consumers.at(event).group].append(event)
-    return mishaps
-
-
-def has_mishap(model: GroupModel, earlier: Delivery, delivery: Delivery, mishaps: list[int]) -> bool:
-    """Whether a member has failed between two deliveries, or the earlier member did not leave in order."""
+def has_mishap(model: GroupModel, earlier: Delivery, delivery: Delivery) -> bool:
+    """Whether there was a fault or a failure between two deliveries, or the earlier member did not leave in order."""
     former = model.tenures.last(earlier.consumer, earlier.key, earlier.end)
     if former is None or former.is_lost or former.end is None:
         return True
-    return bisect_right(mishaps, earlier.end) < bisect_right(mishaps, delivery.end)
+    if any(fault.begin < delivery.end and (fault.end is None or fault.end > earlier.end) for fault in model.faults):
+        return True
+    failures = (own for consumer, own in model.failures.items() if consumer.group == delivery.consumer.group)
+    return any(bisect_right(own, earlier.end) < bisect_right(own, delivery.end) for own in failures)
 
 
-def judge_repeat(model: GroupModel, tenure: Tenure, pair: tuple[Delivery, Delivery], mishaps: list[int]) -> Case | None:
-    """The case of two deliveries of one record, unless a seek or a fault in between explains it.
+def judge_repeat(model: GroupModel, start: Start, earlier: Delivery) -> Case | None:
+    """The case of two deliveries of one record, unless a seek in between explains it.
 
-    That a member has failed explains only the repeat of a record that was not committed.
+    A fault explains only the repeat of a record that was not committed.
     """
-    earlier, delivery = pair
-    if model.seeks_between(delivery.consumer, delivery.key, earlier.end, delivery.end) or any(
-        fault.begin < delivery.end and (fault.end is None or fault.end > earlier.end) for fault in model.faults
-    ):
+    delivery = start.delivery
+    if start.follows_seek(model):
         return None
-    offset = int(delivery.offsets[0])
-    operations = model.offsets.get((delivery.consumer.group, delivery.key), [])
-    commits = [operation for operation in operations if operation.commits]
-    bounds = (lowest_in_force(some, tenure.begin.event, delivery.end) for some in (commits, operations))
-    committed = max((bound for bound in bounds if bound is not None and bound >= 0), default=None)
+    higher = start.commit_beyond(model)
     evidence: Evidence = {
         "group": delivery.consumer.group,
         "process": model.process_name(delivery.consumer),
         "key": model.analysis.key(delivery.key),
-        "offset": offset,
-        "committed": committed,
+        "offset": start.offset,
+        "committed": None if higher is None else higher.offset,
         "operations": model.indexes(earlier.end, delivery.end),
     }
-    follows_mishap = has_mishap(model, earlier, delivery, mishaps)
-    if committed is None or committed <= offset:
+    follows_mishap = has_mishap(model, earlier, delivery)
+    if higher is None:
         return None if follows_mishap else Case(evidence, UNCOMMITTED)
-    if follows_mishap:
-        return Case(evidence, AFTER_MISHAP, is_doubt=True) if SEEKS in model.settings.complete else None
+    is_declared = SEEKS in model.settings.complete
+    is_doubt = is_declared or not model.analysis.fates.settings.is_declared_partial  # which lets it start anywhere
+    if follows_mishap or not start.has_listener:
+        return Case(evidence, AFTER_MISHAP if start.has_listener else WITHOUT_LISTENER, is_doubt, lacks=SEEKS)
     records_seeks = any(consumer.group in (None, delivery.consumer.group) for consumer, _ in model.seeks)
-    has_all_moves = records_seeks and not model.settings.partial and not model.analysis.others
-    has_all_moves |= SEEKS in model.settings.complete
-    return Case(evidence, "" if has_all_moves else UNRECORDED_SEEK)
-
-
-def lowest_in_force(operations: list[OffsetOperation], first: int, last: int) -> int | None:
-    """The lowest offset that may have been the committed one between two events, or None if there may have been none.
-
-    A commit that timed out is never replaced, since it may arrive at any time. A fetch counts like a commit of its
-    offset, since the real commit may not be recorded.
-    """
-    commits = [operation for operation in operations if operation.begin < last]
-    replaced_before = max((one.begin for one in commits if one.end is not None and one.end < first), default=NONE)
-    if replaced_before == NONE:
-        return None
-    return min(commit.offset for commit in commits if commit.end is None or commit.end >= replaced_before)
+    records_seeks &= not model.settings.partial and not model.analysis.others
+    has_all_seeks = (is_declared or records_seeks) and SEEKS not in model.settings.missing
+    return Case(evidence, "" if has_all_seeks else UNRECORDED_SEEK, is_doubt, lacks=SEEKS)

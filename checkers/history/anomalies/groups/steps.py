@@ -17,7 +17,6 @@ from logproof.checkers.history.events.event_fields import int_field, string_fiel
 from logproof.checkers.history.events.grouping import Bools, Ints, is_group_start
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
 from logproof.checkers.history.events.outcomes import rows_at_outcomes
-from logproof.checkers.history.events.reported_commits import begins_of_reported_commits
 from logproof.checkers.history.logs.subscriptions import ASSIGNING, events_of, seek_rows
 
 NOWHERE = -1
@@ -101,7 +100,8 @@ class OffsetOperation:
     """A commit of one key that may have taken effect, or a fetch of its committed offset that succeeded.
 
     `group`, `member` and `generation` are the fields of its event. A commit with an unknown outcome may take effect at
-    any later time. So it has no `end`, unless a message of its transaction was polled.
+    any later time. So it has no `end`, unless a message of its transaction was polled. A commit without an invoke
+    is *reported*, as by a callback. In the model, its `begin` is the last event that must have preceded it.
     """
 
     consumer: Consumer
@@ -115,6 +115,7 @@ class OffsetOperation:
     end: int | None
     commits: bool
     is_ok: bool
+    is_reported: bool
 
 
 def choices(analysis: Analysis, consumers: Consumers) -> Iterator[tuple[Consumer, Choice]]:
@@ -183,14 +184,13 @@ def seeks(history: History, consumers: Consumers) -> Iterator[tuple[Consumer, Se
 def offset_operations(analysis: Analysis, consumers: Consumers) -> Iterator[OffsetOperation]:
     """Yield the commits, and then the fetches."""
     history = analysis.history
-    reported = begins_of_reported_commits(history)
     for kind in (Kind.COMMIT, Kind.FETCH):
         rows, owner = rows_at_outcomes(history, [kind])
         outcome = analysis.outcome[owner]
         may_have_happened = (outcome == EventType.OK) | ((outcome == EventType.INFO) & (kind == Kind.COMMIT))
         reader_of_event = first_readers(analysis) if kind == Kind.COMMIT and len(rows) else np.empty(0, np.int64)
         for row, event in zip(rows[may_have_happened].tolist(), owner[may_have_happened].tolist(), strict=True):
-            begin = reported.get(event, begin_of(history, event))
+            begin = begin_of(history, event)
             is_ok = bool(analysis.outcome[event] == EventType.OK)
             offset = int(history.offset[row])
             end = event if is_ok else None
@@ -208,6 +208,7 @@ def offset_operations(analysis: Analysis, consumers: Consumers) -> Iterator[Offs
                 end=end,
                 commits=kind == Kind.COMMIT,
                 is_ok=is_ok,
+                is_reported=kind == Kind.COMMIT and begin == event and history.type[event] != EventType.INVOKE,
             )
 
 

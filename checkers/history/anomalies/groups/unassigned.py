@@ -8,12 +8,10 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import NamedTuple
 
 from logproof.checkers.history.anomalies.groups.commits import describe_commit
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, grouped
-from logproof.checkers.history.anomalies.groups.senders import senders_of
 from logproof.checkers.history.anomalies.groups.steps import Consumer, Delivery, OffsetOperation
 from logproof.checkers.history.anomalies.groups.tenures import STOPS, Member, Report, Tenure
 from logproof.checkers.history.events.completeness import REBALANCES, undeclared
@@ -35,6 +33,11 @@ class Unowned(NamedTuple):
     since: int
     doubt: str = ""
     """Why the member may own the key all the same."""
+
+
+def doubtful(evidence: Evidence, excuse: str) -> Case:
+    """A case that an unrecorded assignment would explain, or a violation if there is no excuse."""
+    return Case(evidence, excuse, is_doubt=True, lacks=REBALANCES)
 
 
 def find_unowned(
@@ -99,11 +102,11 @@ def unassigned_poll(model: GroupModel) -> Iterator[Case]:
         }
         if consumer in observed:
             if not is_assigned_soon(model, owner, delivery.key, delivery.end):
-                yield Case(evidence, UNRECORDED_ASSIGNMENT, is_doubt=True)
+                yield doubtful(evidence, UNRECORDED_ASSIGNMENT)
         elif consumer.group in reporting_groups or REBALANCES in model.settings.complete:
-            yield Case(evidence, unowned.doubt, is_doubt=True)
+            yield doubtful(evidence, unowned.doubt)
         else:
-            yield Case(evidence, UNRECORDED_ASSIGNMENT)
+            yield doubtful(evidence, UNRECORDED_ASSIGNMENT)
 
 
 def poll_begin(model: GroupModel, delivery: Delivery) -> int:
@@ -149,7 +152,7 @@ def unassigned_commit(model: GroupModel) -> Iterator[Case]:
     """
     if not model.tenures.reports:
         return
-    senders = senders_of(model)
+    senders = model.senders
     for commit in model.commits:
         if commit.generation is not None and commit.generation < 0:  # it is from outside the group
             continue
@@ -159,15 +162,14 @@ def unassigned_commit(model: GroupModel) -> Iterator[Case]:
         is_observed = owner is None
         if (owner := owner or model.observed_members.get(consumer)) is None:
             continue
-        sent = replace(commit, begin=senders.sent_after(commit))
-        unowned = find_unowned(model, owner, consumer, commit.key, (sent.begin, commit.event))
+        unowned = find_unowned(model, owner, consumer, commit.key, (commit.begin, commit.event))
         if unowned is None:
             continue
         if is_observed or (consumer in model.observed_members and model.history.partner[commit.event] == NONE):
             if not is_assigned_soon(model, owner, commit.key, commit.event):
-                yield describe_unassigned_commit(model, owner, sent, unowned._replace(doubt=UNRECORDED_ASSIGNMENT))
+                yield describe_unassigned_commit(model, owner, commit, unowned._replace(doubt=UNRECORDED_ASSIGNMENT))
         else:
-            yield describe_unassigned_commit(model, owner, sent, unowned)
+            yield describe_unassigned_commit(model, owner, commit, unowned)
 
 
 def describe_unassigned_commit(
@@ -186,8 +188,8 @@ def describe_unassigned_commit(
         "operations": model.indexes(unowned.since, commit.event),
     }
     if owner not in model.tenures.reports and REBALANCES not in model.settings.complete:
-        return Case(evidence, UNRECORDED_ASSIGNMENT)
-    return Case(evidence, unowned.doubt, is_doubt=True) if successor or has_gone_on else Case(evidence, IN_LISTENER)
+        return doubtful(evidence, UNRECORDED_ASSIGNMENT)
+    return doubtful(evidence, unowned.doubt) if successor or has_gone_on else Case(evidence, IN_LISTENER)
 
 
 def unassigned_commits_across_files(models: Sequence[GroupModel]) -> Iterator[Case]:

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from logproof.checkers.history.anomalies.groups.model import GroupModel, grouped
-from logproof.checkers.history.anomalies.groups.senders import senders_of
 from logproof.checkers.history.anomalies.groups.steps import NOWHERE, Delivery, OffsetOperation
 from logproof.checkers.history.anomalies.groups.tenures import Tenure
 from logproof.checkers.history.events.history import NONE, Json
@@ -48,12 +47,9 @@ class Work:
         """The last event at which the member has read or committed the partition."""
         return max([NONE, *(one.end for one in self.deliveries[-1:]), *(one.event for one in self.commits[-1:])])
 
-    def begin_of(self, commit: OffsetOperation) -> int:
-        return max(commit.begin, senders_of(self.model).sent_after(commit))
-
     def commit_after(self, other: Work) -> OffsetOperation | None:
         """The first commit that began after the other member was assigned the partition."""
-        return next((commit for commit in self.commits if self.begin_of(commit) > other.tenure.begin.event), None)
+        return next((commit for commit in self.commits if commit.begin > other.tenure.begin.event), None)
 
     def begins_below(self, other: Work) -> bool:
         """Whether it began to read below the last offset that the other member committed, and did not seek."""
@@ -71,13 +67,12 @@ def work_of(model: GroupModel) -> list[Work]:
         )
         if tenure in works and not tenure.has_ended_before(delivery.end) and len(delivery.offsets):
             works[tenure].deliveries.append(delivery)
-    senders = senders_of(model)
+    senders = model.senders
     for commit in model.commits:
         is_outside_group = commit.generation is not None and commit.generation < 0
         # A transaction's offsets are fenced only if it names a generation.
         is_unfenced = model.history.function_name(commit.event) == "txn" and commit.generation is None
-        begin = max(commit.begin, senders.sent_after(commit))
-        tenure = model.tenures.last(senders.owner(commit), commit.key, begin + 1)
+        tenure = model.tenures.last(senders.owner(commit), commit.key, commit.begin + 1)
         if tenure in works and not (tenure.has_ended_before(commit.event) or is_outside_group or is_unfenced):
             works[tenure].commits.append(commit)
             works[tenure].last_commit = model, commit

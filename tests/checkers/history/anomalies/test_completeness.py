@@ -102,15 +102,33 @@ NEEDS_DECLARATION = {
 }
 
 
+DOUBTS = {
+    **dict.fromkeys(("a rewind", "a jump", "a kept partition goes back", "the next owner starts over"), "seeks"),
+    **dict.fromkeys(("one partition stalls", "a final reader assigns itself", "a final reader takes over"), "pauses"),
+    "a member that began in time gets nothing": "pauses",
+    "only revocations are recorded": "rebalances",
+}
+"""The clear signs among them, each with the kind of event that would explain it."""
+
+
+def test_a_kind_of_event_is_not_both_complete_and_missing():
+    with pytest.raises(UserError, match="--missing seeks contradicts --complete seeks"):
+        check_files(READ, complete="seeks,pauses", missing="seeks")
+    with pytest.raises(UserError, match=r"--missing: 'sends' is no kind of event; .*seeks"):
+        check_files(READ, missing="sends")
+
+
 @pytest.mark.parametrize("name", NEEDS_DECLARATION)
 def test_a_rule_that_needs_a_kind_of_event_names_it_and_waits_for_it(name, tmp_path):
     kinds, anomaly, events = NEEDS_DECLARATION[name]
     path = str(write(tmp_path / "history.jsonl", events))
     code, lines = logproof("check", path)
-    is_clear_sign = anomaly == "stalled_group" and name != "a silent member"
-    assert (code, f"--complete {kinds}" in " ".join(" ".join(lines).split())) == (2 if is_clear_sign else 0, True), (
-        lines
-    )
+    missing = DOUBTS.get(name)
+    output = " ".join(" ".join(lines).split())
+    assert (code, f"--complete {kinds}" in output) == (2 if missing else 0, True), lines
+    if missing:
+        assert f"use --missing {missing}" in output
+        assert check_files(path, missing=missing).verdict == "holds"
     assert logproof("check", path, "--fail-on", anomaly)[0] != 0
     assert anomaly in check_files(path, complete=kinds).forbidden
     assert anomaly in check(events + declare(*kinds.split(","))).forbidden

@@ -125,14 +125,9 @@ NOTED = {
         READ + revoked("a", 1) + commit("a", 1, 3) + assigned("b", 2),
     ),
     "a repeat of what was not committed": ("needless_repeat", SEEKS_ARE_RECORDED + HANDED_OVER + poll("b", 2)),
-    "a seek may be missing": ("needless_repeat", HANDED_OVER + poll("b", 0, 1, 2)),
     "a commit that timed out arrives late": (
         "needless_repeat",
         SEEKS_ARE_RECORDED + commit("c", 1, 1, "info") + HANDED_OVER + poll("b", 1, 2),
-    ),
-    "a rebalance may be missing": (
-        "poll_ignores_seek",
-        sends(0, 1, 2) + subscribe("a") + poll("a", 0, 1) + seek("a", 0) + poll("a", 2),
     ),
     "a group stops polling": ("stalled_group", BEHIND),
     "its empty polls are before the heal": ("stalled_group", BEHIND + FAULT + poll("a") * 3 + HEAL),
@@ -150,6 +145,9 @@ NOTED = {
     "a close fails": ("unfinished_close", READ + call("a", "close", None, outcome="fail")),
 }
 UNKNOWN = {
+    "a seek may be missing": HANDED_OVER + poll("b", 0, 1, 2),
+    "a rebalance may be missing": sends(0, 1, 2) + subscribe("a") + poll("a", 0, 1) + seek("a", 0) + poll("a", 2),
+    "a fault may have reset the offset": SEEKS_ARE_RECORDED + HANDED_OVER + FAULT + HEAL + poll("b", 0, 1, 2),
     "processing has another form": READ + note("a", "processed", {"partition": 0, "offset": 0}) + commit("a", 1, 3),
 }
 CLEAN = {
@@ -163,7 +161,7 @@ CLEAN = {
     "each commit follows its records": READ + processed("a", 1, 0) + commit("a", 1, 2) + processed("a", 2),
     "at most once": READ + commit("a", 1, 3) + processed("a", 0, delivery="at-most-once"),
     "the next owner seeks": HANDED_OVER + seek("b", 0) + poll("b", 0, 1, 2),
-    "a fault explains a repeat": SEEKS_ARE_RECORDED + HANDED_OVER + FAULT + HEAL + poll("b", 0, 1, 2),
+    "a fault explains a repeat of what was not committed": HANDED_OVER + FAULT + HEAL + poll("b", 2),
     "a commit after a seek back": READ + commit("a", 1, 3) + seek("a", 0) + poll("a", 0) + commit("a", 1, 1),
     "a group catches up": BEHIND + poll("a") * 3 + poll("a", 1, 2) + poll("a") * 3,
     "the fault never ends": BEHIND + FAULT + poll("a") * 3,

@@ -144,7 +144,7 @@ def call(process, function, argument, result, fields, *, succeeds=True):  # noqa
     event = {"process": process, "f": function, **fields}
     return [
         event | {"type": "invoke", "value": argument},
-        event | {"type": "ok" if succeeds else "fail", "value": result},
+        event | {"type": {True: "ok", False: "fail", None: "info"}[succeeds], "value": result},
     ]
 
 

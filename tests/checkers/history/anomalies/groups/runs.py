@@ -55,7 +55,8 @@ class Step:
     action: str
     value: object = None
     generation: int | None = None
-    succeeds: bool = True
+    succeeds: bool | None = True
+    """None if it has timed out."""
 
 
 @dataclass

@@ -17,10 +17,14 @@ STALLS = ("partition_stalls", "member_stalls", "partition_never_served")
 def legal_explanation(planted, form):  # noqa: PLR0911 - one for each explanation
     """The legal run that has the very same recording, if there is one."""
     has_order = form.has_one_file and not form.is_tool
-    if planted in ("owner_goes_back", "next_owner_starts_over") and not form.is_declared:
-        return "a seek that is not recorded"
-    if planted in ("early_handover", "expelled_member_commits") and not form.is_declared and not has_order:
-        return "the second owner follows the first one, after a reset of the offset"
+    has_observer = form.listener == "observer" and not form.is_tool
+    if planted == "owner_goes_back" and not form.is_declared and has_observer:
+        return "a rebalance that the observer has missed"
+    may_start_anywhere = form.is_partial and not form.is_declared
+    if planted == "next_owner_starts_over" and may_start_anywhere:
+        return "--partial lets a member start anywhere"
+    if planted in ("early_handover", "expelled_member_commits") and may_start_anywhere and not has_order:
+        return "the second owner follows the first one, and starts anywhere"
     if planted == "early_handover" and not (has_order or form.has_generations) and form.commits == "unrecorded":
         return "the second owner follows the first one, which has not committed its last records"
     may_lack_rebalances = not form.is_declared and (form.listener == "observer" or form.is_tool)

@@ -25,6 +25,7 @@ from tests.checkers.history.anomalies.test_groups import (
     call,
     check,
     commit,
+    end_offset,
     note,
     poll,
     processed,
@@ -76,7 +77,64 @@ REGAINED = ARCHIVED + assigned("a", 1) + poll("a", 0) + PAUSE + revoked("a", 1) 
 TWO_PARTITIONS = sends(0, 1, 2) + other_sends(0, 1, 2) + poll("z", 0, 1, 2, group="h") + assigned("a", 1, "t-0", "t-1")
 KEPT_COMMIT = call("a", "commit", {"t-1": 3}, group="g", member="a", generation=2)
 BESIDE = TWO_PARTITIONS + other_poll("a", 0, 1, 2) + assigned("b", 2) + poll("b", 0, 1, 2) + poll("a", 0, 1, 2)
+IN_TURNS = without_generations(
+    sends(0, 1) + assigned("a", 1) + assigned("b", 2) + poll("a", 0) + poll("b", 0) + poll("a", 1) + poll("b", 1)
+)
+LOST = note("a", "revoked", ["t-0"], group="g", lost=True)
+THERE_AND_BACK = [
+    event
+    for event in without_generations(
+        assigned("a", 1) + commit("a", 1, 5) + revoked("a", 1) + assigned("b", 2) + commit("b", 2, 9) + revoked("b", 2)
+    )
+    if event["type"] == "ok"
+] + without_generations(assigned("a", 3))
+
+
+def fetch(offset):
+    return call("monitor", "fetch", ["t-0"], {"t-0": offset}, group="g")
+
+
+def lag(*ends):
+    return [event for end in ends for event in end_offset(end) + poll("a")]
+
+
 CASES = {
+    "two members read in turns": (IN_TURNS, "unknown"),
+    "both then close": (IN_TURNS + call("a", "close", None) + call("b", "close", None), "unknown"),
+    "one of them was expelled": (IN_TURNS + LOST, "holds"),
+    "its commit is refused": (IN_TURNS + without_generations(commit("a", 1, 2, "fail")), "holds"),
+    "a former owner comes back with its old offset": (THERE_AND_BACK + commit("a", 3, 5)[1:], "violated"),
+    "it comes back and goes on": (THERE_AND_BACK + commit("a", 3, 9)[1:], "holds"),
+    "fetches show that reported commits go back": (
+        READ + commit("a", 1, 1) + reported("a", 3) + fetch(3) + reported("a", 2) + fetch(2),
+        "violated",
+    ),
+    "a fetch is ahead of the reports": (READ + fetch(3) + reported("a", 2) + reported("a", 3) + fetch(3), "holds"),
+    "a timed-out commit does not let its member go back": (
+        READ + commit("a", 1, 1, "info") + commit("a", 1, 3) + commit("a", 1, 2),
+        "violated",
+    ),
+    "it arrives late": (READ + commit("a", 1, 1, "info") + commit("a", 1, 3) + fetch(1), "holds"),
+    "two commits overtake each other": (
+        READ + commit("a/2", 1, 2)[:1] + commit("a", 1, 3) + commit("a/2", 1, 2)[1:] + fetch(2),
+        "holds",
+    ),
+    "a commit is ahead of its poll": (BEGUN + poll("a", 0) + commit("a", 1, 3) + poll("a", 1, 2), "unknown"),
+    "a subscriber without a listener starts over": (
+        sends(0, 1) + subscribe("a") + poll("a", 0, 1) + call("a", "commit", {"t-0": 2}, group="g") + poll("a", 0, 1),
+        "unknown",
+    ),
+    "it repeats what it has not committed": (
+        sends(0, 1) + subscribe("a") + poll("a", 0, 1) + call("a", "commit", {"t-0": 1}, group="g") + poll("a", 1),
+        "holds",
+    ),
+    "the lag grows": (slowly(assigned("a", 1) + poll("a", 0) + lag(4, 8, 12, 16)), "unknown"),
+    "it grows without a listener": (slowly(subscribe("a") + poll("a", 0) + lag(4, 8, 12, 16)), "unknown"),
+    "it grows from the group's start": (slowly(assigned("a", 1) + lag(4, 8, 12, 16, 20)), "unknown"),
+    "the log ends with a marker": (slowly(assigned("a", 1) + poll("a", 0) + lag(2, 2, 2, 2)), "holds"),
+    "the group has begun at the end of a quiet log": (slowly(assigned("a", 1) + lag(4, 4, 4, 4)), "holds"),
+    "the partition is paused": (slowly(assigned("a", 1) + poll("a", 0) + PAUSE + lag(4, 8, 12, 16)), "holds"),
+    "the owner catches up": (slowly(assigned("a", 1) + poll("a", 0) + lag(3, 3, 3, 3) + poll("a", 1, 2)), "holds"),
     "100 quick empty polls": (quickly(BEHIND + poll("a") * 100), "unknown"),
     "20 empty polls without times": (BEHIND + poll("a") * 20, "unknown"),
     "a short pause": (quickly(BEHIND + poll("a") * 20), "holds"),
