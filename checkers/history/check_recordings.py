@@ -8,6 +8,7 @@ the checks of its transactions and of linearizability, with what the other files
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from copy import deepcopy
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -30,6 +31,7 @@ from logproof.checkers.history.events.outcomes import outcomes, rows_at_outcomes
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
 )
+from logproof.checkers.history.formats.skipped_lines import unread_field
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.logs.listeners import with_own_listeners
@@ -46,7 +48,7 @@ from logproof.checkers.history.models.model_choice import (
     UNDECIDED_MODEL,
     applicable_models,
 )
-from logproof.checkers.history.reading.both_orders import Checked, check_in_order
+from logproof.checkers.history.reading.both_readings import Checked, check_readings, in_chosen_order, other_readings
 from logproof.checkers.history.reading.own_events import without_own_events
 from logproof.checkers.history.reading.recordings import Recordings
 from logproof.checkers.history.reading.related_files import (
@@ -176,15 +178,20 @@ def _check_as_read(
     histories: Mapping[int, History], builder: LedgerBuilder, request: Request
 ) -> tuple[History | None, CheckResult]:
     """Check a family of files, and add what the files have that the check has not used: fields, and times."""
-    unread = [field for history in histories.values() for field in unread_fields(history, request.options.model)]
-    can_repeat = not (builder.clients or builder.log_ends)  # the files of tools are read only once
-    names = [source.name for source in builder.sources]
+    options = request.options
+    unread = {history.source: unread_fields(history, options.model) for history in histories.values()}
+    in_doubt = {name for names in unread.values() for name in names} - {*options.ignored}
+    if in_doubt and not any({LOG, OFFSETS} & {*applicable_models(history)} for history in histories.values()):
+        in_doubt = set()  # the fields of the format are about logs
+    histories = in_chosen_order(histories, request.order_by)
+    readings = list(other_readings(histories, request.order_by, in_doubt))
 
-    def check(ordered: Mapping[int, History], *, is_first: bool) -> Checked:
-        return _check_family(ordered, builder if is_first else LedgerBuilder(names), request)
+    def check(read: Mapping[int, History]) -> Checked:
+        return _check_family(read, deepcopy(builder) if readings else builder, request)  # a check fills its builder
 
-    history, result = check_in_order(histories, check, request.order_by, can_repeat=can_repeat)
-    return history, replace(result, not_examined=(*result.not_examined, *unread))
+    history, result = check_readings(histories, readings, check)
+    fields = (unread_field(name, source) for source, names in unread.items() for name in names)
+    return history, replace(result, not_examined=(*result.not_examined, *fields))
 
 
 def _check_family(

@@ -12,6 +12,7 @@ from logproof.checkers.history.anomalies.catalogue import anomalies_in
 from logproof.checkers.history.anomalies.groups.findings import check_groups
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.history import WITHOUT_RESULT
+from logproof.checkers.history.paused_collector import paused_collector
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
@@ -30,6 +31,7 @@ MISSING_RECORD_ANOMALIES = frozenset(
 """The anomalies that rest on a record that no poll has returned."""
 
 
+@paused_collector()
 def with_anomalies(result: CheckResult, analysis: Analysis) -> CheckResult:
     """The result with the anomalies and the account of its logs."""
     if analysis.others:  # the account is about all files, so the caller makes it

@@ -22,6 +22,7 @@ from logproof.checkers.history.findings.failure_rule import (
     FailureRule,
 )
 from logproof.checkers.history.findings.losses import Losses
+from logproof.checkers.history.formats.call_outcome import parse_outcomes
 from logproof.checkers.history.linearizability.check import STEPS_MAX
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, resolve_model
@@ -74,7 +75,9 @@ def add(parser: ArgumentParser) -> None:
     )
     text = "the initial value of registers, counters, sets or keys, as JSON or plain text"
     group.add_argument("--initial", type=parse_value, metavar="VALUE", help=text)
-    add_list(group, "--ignore", "FUNCTION", "ignore operations of this function, which must not affect others")
+    add_list(group, "--ignore", "NAME", "ignore this field, or the operations of this function, which affect no others")
+    text = "what a value says about its call, in a history with a row for each call: ok, fail or info"
+    add_list(group, "--outcome", "FIELD=VALUE:TYPE", text)
     text = "what gives the order of the events (both are tried if they differ)"
     group.add_argument("--order-by", choices=ORDERS, help=text)
     add_log_arguments(parser.add_argument_group("options for recordings of logs"))
@@ -196,6 +199,7 @@ def read_options(arguments: Namespace, progress: Progress) -> ReadOptions:
         partitions={file: parse_partition(text) for file, text in by_file(arguments.partition, "--partition").items()},
         groups=by_file(arguments.group, "--group"),
         sent=[*map(Path, arguments.sent)],
+        outcomes=parse_outcomes(arguments.outcome),
         progress=progress,
     )
 

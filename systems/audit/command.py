@@ -73,7 +73,7 @@ def add(parser: ArgumentParser) -> None:
     add_flag(settings, "--annotations", "the same as --format github")
     add_command_config(settings)
     add_list(settings, "--topic", "NAME", "only this topic")
-    text = "what makes the exit code 1, as for `logproof check`; lost-by-settings leaves out what only KIP-966 prevents"
+    text = "what makes the exit code 1, as for `logproof check`; lost-by-settings leaves out what needs an upgrade"
     settings.add_argument("--fail-on", action="append", metavar="LIST", help=f"{text}; repeatable (order)")
     disks = parser.add_argument_group("disks")
     add_list(disks, "--compacted", "TOPIC", "this topic is compacted, so gaps in it are expected")
@@ -184,9 +184,9 @@ def audit_cluster(arguments: Namespace, repositories: list[Path], rendered: dict
 
 def failing_harms(fail_on: list[str] | None, *, has_repositories: bool) -> list[str]:
     """The harms that --fail-on names. Raises UserError."""
-    # No file of a repository says whether its cluster has eligible leader replicas.
-    default = "lost-by-settings,duplicate,nonmonotonic_send" if has_repositories else "order"
-    names = ",".join(fail_on or [default]).split(",")
+    if has_repositories and not fail_on:  # few files say whether their cluster has eligible leader replicas
+        return ["lost-by-settings", "known-losses", "repeated", "reordered"]
+    names = ",".join(fail_on or ["order"]).split(",")
     for name in names:
         refuse_unknown("--fail-on", name, FAIL_ON)
     return list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))

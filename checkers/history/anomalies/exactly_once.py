@@ -16,7 +16,7 @@ from __future__ import annotations
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.events.event_fields import events_with_field, string_field
+from logproof.checkers.history.events.event_fields import operation_fields, string_field
 from logproof.checkers.history.events.grouping import Evidence, Ints, number_pairs
 from logproof.checkers.history.events.history import NIL, NONE, Codes, EventType, Kind
 from logproof.checkers.history.events.outcomes import rows_at_outcomes
@@ -31,9 +31,9 @@ def transactions_of_groups(analysis: Analysis) -> tuple[Codes, Ints]:
     groups = Codes()
     group_of_event = np.full(len(history), NONE, np.int64)
     function = history.functions.find("txn")
-    for event in events_with_field(history, "group", analysis.outcome):
-        if history.function[event] == function and analysis.committed[event]:
-            group_of_event[event] = groups.code(string_field(history, event, "group"))
+    events = np.flatnonzero((history.function == function) & analysis.committed)
+    names = (fields.get("group") for fields in operation_fields(history, events))
+    group_of_event[events] = [NONE if name is None else groups.code(name) for name in names]
     return groups, group_of_event
 
 
@@ -98,7 +98,7 @@ def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
     if analysis.others and analysis.others.commit:
         return []
     rows, owner = rows_at_outcomes(history, [Kind.COMMIT])
-    if len(rows) == 0:
+    if not np.any(analysis.outcome[owner] == EventType.FAIL) or not np.any(history.kind == Kind.FETCH):
         return []
     committers: dict[tuple[str | None, int, int], list[int]] = {}
     in_force = set()

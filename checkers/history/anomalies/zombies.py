@@ -7,56 +7,46 @@ fenced.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass, field
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from operator import itemgetter
 
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.anomalies.groups.model import grouped, model_of
-from logproof.checkers.history.events.event_fields import events_with_field, int_field, string_field
+from logproof.checkers.history.anomalies.groups.model import GroupModel, model_of
+from logproof.checkers.history.events.event_fields import events_with_field, int_field, operation_fields, string_field
 from logproof.checkers.history.events.grouping import Evidence
-from logproof.checkers.history.events.history import NONE, EventType, History, Kind
+from logproof.checkers.history.events.history import NONE, EventType
+from logproof.checkers.history.logs.subscriptions import events_of
 
-Fence = tuple[int, int]
-"""The highest epoch or generation that is fenced, and the event that fenced it."""
-UNFENCED: Fence = (NONE, NONE)
 Scope = tuple[object, ...]
+"""A producer id, a group and key, or a group and member."""
 
 
-@dataclass(slots=True)
 class Fences:
-    """What is fenced, by scope. A scope is a producer id, a group and key, or a group and member."""
+    """For each scope, the highest epoch or generation that is fenced after each event that raises it."""
 
-    of_scope: dict[Scope, Fence] = field(default_factory=dict)
+    def __init__(self, fencings: Iterable[tuple[int, Scope, int]]) -> None:
+        self._of_scope: dict[Scope, tuple[list[int], list[int]]] = defaultdict(lambda: ([NONE], [NONE]))
+        for event, scope, number in sorted(fencings, key=itemgetter(0)):
+            events, numbers = self._of_scope[scope]
+            if number > numbers[-1]:
+                events.append(event)
+                numbers.append(number)
 
-    def raise_to(self, scope: Scope, number: int, event: int) -> None:
-        """Fence a number and all lower ones in a scope."""
-        highest_fenced, _ = self.of_scope.get(scope, UNFENCED)
-        if number > highest_fenced:
-            self.of_scope[scope] = (number, event)
-
-    def find_fence(self, scopes: list[Scope], number: int) -> Fence | None:
-        """The first fence in any of the scopes that covers a number, or None."""
+    def fencing_event(self, scopes: Iterable[Scope], number: int, begin: int) -> int | None:
+        """The event that had fenced a number in the first such scope when an operation began, or None."""
         if number < 0:  # Kafka's -1 for a client without a generation or an epoch, which nothing can fence
             return None
         for scope in scopes:
-            highest_fenced, event = self.of_scope.get(scope, UNFENCED)
-            if highest_fenced >= number:
-                return highest_fenced, event
+            if scope in self._of_scope:
+                events, numbers = self._of_scope[scope]
+                last = max(bisect_left(events, begin) - 1, 0)
+                if numbers[last] >= number:
+                    return events[last]
         return None
-
-
-@dataclass(frozen=True, slots=True)
-class GuardedAction:
-    """A producer's write or a member's commit, with the epoch or generation that may be fenced, and in which scopes."""
-
-    scopes: list[Scope]
-    number: int
-    evidence: Evidence
-    succeeded: bool
-    begin: int
-    """The event after which it was sent, or NONE."""
 
 
 def zombie_write(analysis: Analysis) -> list[Evidence]:
@@ -66,104 +56,84 @@ def zombie_write(analysis: Analysis) -> list[Evidence]:
     generation is fenced for a key as soon as a newer one was assigned the key or committed for it, and for a member by
     a "fenced" event.
     """
-    fences = Fences()
-    actions_at = grouped([*writes(analysis), *commits(analysis)], lambda pair: pair[1].begin)
-    fencings_at = dict[int, list[tuple[Scope, int]]]()
-    for event, scope, number in fencings(analysis):
-        fencings_at.setdefault(event, []).append((scope, number))
-    by_event: list[tuple[int, Evidence]] = []
-    for event in sorted({*actions_at, *fencings_at} - {NONE}):
-        for completion, action in actions_at.get(event, []):
-            fence = fences.find_fence(action.scopes, action.number)
-            if action.succeeded and fence is not None:
-                _, fencing_event = fence
-                by_event.append((completion, action.evidence | {"fenced_by": analysis.index(fencing_event)}))
-        for scope, number in fencings_at.get(event, []):
-            fences.raise_to(scope, number, event)
-    return [evidence for _, evidence in sorted(by_event, key=lambda item: item[0])]
+    by_event = [*fenced_writes(analysis), *fenced_commits(analysis)] if analysis.history.fields else []
+    return [evidence for _, evidence in sorted(by_event, key=itemgetter(0))]
 
 
-def fencings(analysis: Analysis) -> Iterator[tuple[int, Scope, int]]:
-    """Yield each fencing as an event, a scope, and the highest number that is fenced there from then on."""
-    history = analysis.history
-    fenced = history.functions.find("fenced")
-    for event in events_with_field(history, "producer_epoch", analysis.outcome):
-        producer = int_field(history, event, "producer_id")
-        epoch = int_field(history, event, "producer_epoch")
-        if producer is None or epoch is None or history.type[event] == EventType.INVOKE:
-            continue
-        if history.function[event] == fenced:
-            yield event, ("producer", producer), epoch
-        elif analysis.outcome[event] == EventType.OK and completes_operation(history, event):
-            yield event, ("producer", producer), epoch - 1
-    for event in events_with_field(history, "generation", analysis.outcome):
-        generation = int_field(history, event, "generation")
-        if generation is not None and analysis.outcome[event] != EventType.INVOKE:
-            for scope, number in fenced_generations(analysis, event, generation):
-                yield event, scope, number
-
-
-def completes_operation(history: History, event: int) -> bool:
-    """Whether an event completes an operation rather than being an observation."""
-    return bool(history.partner[event] != NONE)
-
-
-def fenced_generations(analysis: Analysis, event: int, generation: int) -> Iterator[tuple[Scope, int]]:
-    """Yield the scopes and generations that an event with a generation fences."""
-    history = analysis.history
-    group = string_field(history, event, "group")
-    function = history.function_name(event)
-    if function == "fenced":
-        yield ("member", group, string_field(history, event, "member")), generation
-    elif function == "assigned" or analysis.outcome[event] == EventType.OK:
-        kind = Kind.OBSERVE if function == "assigned" else Kind.COMMIT
-        for row in history.rows_of(event):
-            if history.kind[row] == kind:
-                yield ("key", group, int(history.key[row])), generation - 1
-
-
-def writes(analysis: Analysis) -> Iterator[tuple[int, GuardedAction]]:
-    """Yield the sends of producers whose id and epoch are known."""
+def fenced_writes(analysis: Analysis) -> Iterator[tuple[int, Evidence]]:
+    """Yield the sends of fenced producers, each after its outcome."""
     history = analysis.history
     sends = analysis.sends
-    for event in events_with_field(history, "producer_epoch", analysis.outcome):
-        producer = int_field(history, event, "producer_id")
-        epoch = int_field(history, event, "producer_epoch")
-        if producer is None or epoch is None:
+    events = np.array([*events_with_field(history, "producer_id", analysis.outcome)], np.int64)
+    is_fence = events_of(history, "fenced")[events] & (history.type[events] != EventType.INVOKE)
+    has_acted = (analysis.outcome[events] == EventType.OK) & (history.partner[events] != NONE)
+    rows = zip(events.tolist(), operation_fields(history, events), is_fence.tolist(), has_acted.tolist(), strict=True)
+    producers = [
+        (event, fields["producer_id"], epoch, fences, acts)
+        for event, fields, fences, acts in rows
+        if type(epoch := fields.get("producer_epoch")) is int
+    ]
+    fenced = Fences(
+        (event, (producer,), epoch if fences else epoch - 1)
+        for event, producer, epoch, fences, acts in producers
+        if fences or acts
+    )
+    for event, producer, epoch, _, _ in producers:
+        if (fence := fenced.fencing_event([(producer,)], epoch, history.partner.item(event))) is None:
             continue
-        low, high = np.searchsorted(sends.event, [event, event + 1])
-        for row in range(low, high):
+        for row in range(*np.searchsorted(sends.event, [event, event + 1])):
             message = int(sends.message[row])
-            evidence: Evidence = {
-                "type": "write",
-                "key": analysis.key(int(sends.key[row])),
-                "value": analysis.value(message),
-                "producer_id": producer,
-                "producer_epoch": epoch,
-                "writer": analysis.index(event),
-            }
-            succeeded = analysis.outcome[event] == EventType.OK or analysis.reader_of[message] != NONE
-            yield (
-                event,
-                GuardedAction([("producer", producer)], epoch, evidence, bool(succeeded), int(history.partner[event])),
+            if analysis.outcome[event] == EventType.OK or analysis.reader_of[message] != NONE:
+                evidence: Evidence = {
+                    "type": "write",
+                    "key": analysis.key(int(sends.key[row])),
+                    "value": analysis.value(message),
+                    "producer_id": producer,
+                    "producer_epoch": epoch,
+                    "writer": analysis.index(event),
+                    "fenced_by": analysis.index(fence),
+                }
+                yield event, evidence
+
+
+def fenced_generations(model: GroupModel) -> Iterator[tuple[int, Scope, int]]:
+    """Yield each fencing as an event, a scope, and the highest generation that is fenced there from then on."""
+    history = model.history
+    highest: dict[tuple[str | None, int], int] = {}
+    for commit in model.commits:
+        if commit.generation is not None and commit.generation > highest.get((commit.group, commit.key), 0):
+            highest[commit.group, commit.key] = commit.generation
+            yield commit.event, ("key", commit.group, commit.key), commit.generation - 1
+    is_outcome = model.analysis.outcome != EventType.INVOKE
+    for event in np.flatnonzero(events_of(history, "fenced", "assigned") & is_outcome).tolist():
+        group = string_field(history, event, "group")
+        if (generation := int_field(history, event, "generation")) is None:
+            continue
+        if history.function_name(event) == "fenced":
+            yield event, ("member", group, string_field(history, event, "member")), generation
+        else:
+            yield from (
+                (event, ("key", group, key), generation - 1) for key in history.key[history.rows_of(event)].tolist()
             )
 
 
-def commits(analysis: Analysis) -> Iterator[tuple[int, GuardedAction]]:
-    """Yield the commits of members whose generation is known."""
+def fenced_commits(analysis: Analysis) -> Iterator[tuple[int, Evidence]]:
+    """Yield the commits of fenced members, each after its completion."""
     model = model_of(analysis)
+    fenced = Fences(fenced_generations(model))
     for commit in model.commits:
-        if commit.generation is None:
-            continue
         group = commit.group
-        evidence: Evidence = {
-            "type": "commit",
-            "key": analysis.key(commit.key),
-            "offset": commit.offset,
-            "group": group,
-            "member": commit.member,
-            "generation": commit.generation,
-            "writer": analysis.index(commit.event),
-        }
-        scopes: list[Scope] = [("key", group, commit.key), ("member", group, commit.member), ("member", group, None)]
-        yield commit.event, GuardedAction(scopes, commit.generation, evidence, succeeded=True, begin=commit.begin)
+        scopes = ("key", group, commit.key), ("member", group, commit.member), ("member", group, None)
+        fence = None if commit.generation is None else fenced.fencing_event(scopes, commit.generation, commit.begin)
+        if fence is not None:
+            evidence: Evidence = {
+                "type": "commit",
+                "key": analysis.key(commit.key),
+                "offset": commit.offset,
+                "group": group,
+                "member": commit.member,
+                "generation": commit.generation,
+                "writer": analysis.index(commit.event),
+                "fenced_by": analysis.index(fence),
+            }
+            yield commit.event, evidence

@@ -6,7 +6,7 @@ import json
 import struct
 from array import array
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, NoReturn
 
 import numpy as np
@@ -161,11 +161,18 @@ class HistoryBuilder:
     def pair_completions(self, columns: EventColumns) -> CompletionPairs | None:
         """Match the completions among new events with their invokes. None if an event would be refused.
 
-        Then `begin_event`, called for one event after the other, raises the error, or accepts a listener's event.
+        Then `begin_event`, called for one event after the other, raises the error, or accepts nested calls.
         """
-        if self._count + len(columns.type) > EVENTS_MAX:
+        if self._count + len(columns.type) > EVENTS_MAX or self._overlapping_invokes:
             return None
-        return pair_completions(columns, self._count, self._open_invokes, self.events["function"])
+        functions = self.events["function"]
+        invoked = {*columns.function[columns.type == EventType.INVOKE].tolist()}
+        invoked.update(functions[invoke] for invoke in self._open_invokes.values())
+        of_listeners = [code for code in map(self.functions.find, OF_LISTENERS) if code not in invoked]
+        is_alone = np.isin(columns.function, of_listeners)
+        if is_alone.any():  # a process of their own keeps them out of the calls within which they come
+            columns = replace(columns, process=np.where(is_alone, NONE, columns.process))
+        return pair_completions(columns, self._count, self._open_invokes, functions)
 
     def rows_of(self, event: int) -> range:
         """The numbers of an event's rows, as far as they have been added."""

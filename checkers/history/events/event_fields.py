@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.events.grouping import Ints
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Json, Kind
+
+NO_FIELDS: Mapping[str, Json] = {}
 
 
 def field_of(history: History, event: int, name: str) -> Json:
@@ -21,6 +24,15 @@ def field_of(history: History, event: int, name: str) -> Json:
     if value is None and partner != NONE:
         return history.fields.get(partner, {}).get(name)
     return value
+
+
+def operation_fields(history: History, events: NDArray[Any]) -> list[Mapping[str, Json]]:
+    """All fields of each of some operations, as `field_of` finds them."""
+    own, of_partners = (map(history.fields.get, column.tolist()) for column in (events, history.partner[events]))
+    return [
+        {**other, **fields} if fields and other and fields != other else fields or other or NO_FIELDS
+        for fields, other in zip(own, of_partners, strict=True)
+    ]
 
 
 def int_field(history: History, event: int, name: str) -> int | None:

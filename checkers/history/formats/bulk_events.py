@@ -1,9 +1,9 @@
 """Reads the most common events of JSON Lines in blocks of thousands, several times faster than one by one.
 
-The bulk reader accepts sends, polls and transactions of them, and operations on a single register, key or queue. Their
-events must have no other fields, and their process, function and keys must have occurred before. Lines are decoded
-together and turned into columns list by list. If a block has any other event, `BulkEvents.add` changes nothing and
-returns False. The general reader then reads the block, and reports errors in it.
+The bulk reader accepts sends, polls, transactions and the common events of groups, with the fields of `KnownFields`.
+It also accepts operations on a single register, key or queue that have no other fields. Their process, function and
+keys must have occurred before. Lines are decoded together and turned into columns list by list. If a block has any
+other event, `BulkEvents.add` changes nothing and returns False. The general reader then reads it, and reports errors.
 
 Repeated names in an object are detected by counting colons: every name has one, so a repeated name gives more colons
 than names. (A string with a colon does so as well. It is left to the general reader for this reason only.)
@@ -15,16 +15,17 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain, compress
 from types import NoneType
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.events.builder import EventColumns, HistoryBuilder, RowColumns, int_column
-from logproof.checkers.history.events.history import INTERNED, NIL, NONE, EventType, Kind
+from logproof.checkers.history.events.history import INTERNED, NIL, NONE, EventType, Json, Kind
 from logproof.checkers.history.formats.events import merge_with_invokes
 from logproof.checkers.history.formats.field_values import FieldEncoder
+from logproof.checkers.host.files.json_input import MAX_INTEGER
 
 NO_INDEX = -1
 """Stands for a missing index. A line can't contain this number."""
@@ -48,6 +49,28 @@ KINDS = {
 RESULT_KINDS = [Kind.READ, Kind.GET, Kind.DEQUEUE]
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class Keyed:
+    """A value with a row for each key: a list of keys, or an object with an offset for each."""
+
+    kind: Kind
+    form: type
+
+
+COMMIT = Keyed(Kind.COMMIT, dict)
+KEYED_FUNCTIONS: Mapping[tuple[str, str], Keyed] = {
+    **{("commit", outcome): COMMIT for outcome in TYPE_CODES},
+    ("processed", "ok"): Keyed(Kind.OBSERVE, dict),
+    ("assigned", "ok"): Keyed(Kind.OBSERVE, list),
+    ("revoked", "ok"): Keyed(Kind.OBSERVE, list),
+    ("fetch", "invoke"): Keyed(Kind.FETCH, list),
+    ("fetch", "ok"): Keyed(Kind.FETCH, dict),
+    ("end_offset", "invoke"): Keyed(Kind.END, list),
+    ("end_offset", "ok"): Keyed(Kind.END, dict),
+}
+"""By function and type. Such a line is read as the single micro-operation `[keyed, value]`."""
+
+
 class Line(msgspec.Struct, gc=False, kw_only=True):
     """The fields that every line has."""
 
@@ -60,9 +83,29 @@ class Line(msgspec.Struct, gc=False, kw_only=True):
 
 
 class Transaction(Line, gc=False, kw_only=True):
-    """A line with micro-operations."""
+    """A line with micro-operations, or with one of `KEYED_FUNCTIONS`."""
 
-    value: list[list[Any]]
+    value: list[Any] | dict[str, Any]
+
+
+Integer = Annotated[int, msgspec.Meta(ge=-MAX_INTEGER, le=MAX_INTEGER)]
+
+
+class KnownFields(msgspec.Struct, gc=False):
+    """The further fields of a line that have one plain form."""
+
+    group: str | msgspec.UnsetType = msgspec.UNSET
+    member: str | msgspec.UnsetType = msgspec.UNSET
+    generation: Integer | msgspec.UnsetType = msgspec.UNSET
+    transactional_id: str | msgspec.UnsetType = msgspec.UNSET
+    producer_name: str | msgspec.UnsetType = msgspec.UNSET
+    producer_id: Integer | msgspec.UnsetType = msgspec.UNSET
+    producer_epoch: Integer | msgspec.UnsetType = msgspec.UNSET
+    base_sequence: Integer | msgspec.UnsetType = msgspec.UNSET
+    leader_epoch: Integer | msgspec.UnsetType = msgspec.UNSET
+    end: Literal["commit", "abort"] | msgspec.UnsetType = msgspec.UNSET
+    isolation: Literal["read_committed", "read_uncommitted"] | msgspec.UnsetType = msgspec.UNSET
+    lost: bool | msgspec.UnsetType = msgspec.UNSET
 
 
 class Access(Line, gc=False, kw_only=True):
@@ -73,6 +116,7 @@ class Access(Line, gc=False, kw_only=True):
 
 
 TRANSACTIONS_DECODER = msgspec.json.Decoder(Transaction)
+FIELDS_DECODER = msgspec.json.Decoder(KnownFields)
 ACCESSES_DECODER = msgspec.json.Decoder(Access)
 
 
@@ -103,17 +147,16 @@ class BulkEvents:
 
     def add(self, block: bytes) -> bool:
         """Add all events of a block of whole lines. Returns False, and adds none, if the general reader is needed."""
-        colons = block.count(b":")
         for number, (decode, rows_of) in enumerate(self._readers):
             try:
                 lines = decode(block)
-                added = not lines or self._add(lines, colons, rows_of)
+                added = not lines or self._add(lines, block, rows_of)
             except (
                 msgspec.MsgspecError,
                 UnicodeDecodeError,
                 RecursionError,
                 NeedsGeneralReaderError,
-                KeyError,
+                LookupError,
                 OverflowError,
             ):
                 continue
@@ -123,7 +166,7 @@ class BulkEvents:
         return False
 
     def _add(
-        self, lines: Sequence[Line], colons: int, rows_of: Callable[[list[Any], NDArray[np.int64]], BlockRows]
+        self, lines: Sequence[Line], block: bytes, rows_of: Callable[[list[Any], NDArray[np.int64]], BlockRows]
     ) -> bool:
         builder = self._builder
         type_codes = TYPE_CODES
@@ -138,7 +181,11 @@ class BulkEvents:
         # A line has the names process, type and f, and may have error, index and time.
         name_count = 3 * len(lines) + (len(lines) - without_error)
         name_count += int(np.count_nonzero(index != NO_INDEX) + np.count_nonzero(time != NIL))
-        if colons != name_count + rows.names or np.any(index < NO_INDEX):
+        further_names = block.count(b":") - name_count - rows.names
+        fields: list[dict[str, Json]] = []
+        if further_names and isinstance(lines[0], Transaction):
+            fields = msgspec.to_builtins(FIELDS_DECODER.decode_lines(block))
+        if further_names != sum(map(len, fields)) or np.any(index < NO_INDEX):
             return False
         builder.is_numbered |= bool(np.any(index != NO_INDEX))
         columns = EventColumns(
@@ -156,6 +203,7 @@ class BulkEvents:
         added = rows.columns()
         if not merge_with_invokes(builder, columns, added, pairs):
             return False
+        builder.fields.update(compress(enumerate(fields, len(builder)), fields))
         builder.extend(columns, added, pairs)
         if rows.rules_out_tuples:
             self._rule_out_tuples()
@@ -167,9 +215,15 @@ class BulkEvents:
         return int_column([NONE if error is msgspec.UNSET or error is None else code(error) for error in errors])
 
     def _read_transactions(self, lines: list[Transaction], types: NDArray[np.int64]) -> BlockRows:
-        require(TRANSACTIONS.issuperset({line.f for line in lines}))
-        counts = int_column(list(map(len, [line.value for line in lines])))
-        operations = list(chain.from_iterable([line.value for line in lines]))
+        values: list[Any] = [line.value for line in lines]
+        if not TRANSACTIONS.issuperset({line.f for line in lines}):
+            values = [
+                line.value if line.f in TRANSACTIONS else [[KEYED_FUNCTIONS[line.f, line.type], line.value]]
+                for line in lines
+            ]
+        require(value_types(values) <= {list})
+        counts = int_column(list(map(len, values)))
+        operations = list(chain.from_iterable(values))
         bulk = BulkOperations(operations, np.repeat(types == EventType.INVOKE, counts), self._fields)
         starts = np.append(np.int64(0), np.cumsum(bulk.sizes))[np.append(np.int64(0), np.cumsum(counts))]
         # Each line has one more name: value.
@@ -205,7 +259,7 @@ class BulkEvents:
 # The rows are the same as those that `checkers.history.formats.operations` makes one by one. The keys must have
 # occurred before, and records must be pairs. Anything else raises `NeedsGeneralReaderError` before any change.
 
-COMPLETED_POLL_LENGTH = 2  # ["poll", {...}]
+PAIR_LENGTH = 2  # ["poll", {...}]
 SEND_LENGTH = 3  # ["send", key, value]
 SCALARS = {int, str, NoneType, bool, float}
 
@@ -218,14 +272,19 @@ class BulkOperations:
     """Some micro-operations. `invoked` says for each whether it belongs to an invoke."""
 
     def __init__(self, operations: list[list[Any]], invoked: NDArray[np.bool_], fields: FieldEncoder) -> None:
+        require(value_types(operations) <= {list})
         lengths = int_column(list(map(len, operations)))
+        names = [operation[0] for operation in operations]
         self._is_send = lengths == SEND_LENGTH
+        self._is_keyed = np.zeros(len(operations), bool)
+        if names.count("send") + names.count("poll") != len(names):
+            self._is_keyed[:] = [name == "commit" or type(name) is Keyed for name in names]
+        is_poll = ~self._is_send & ~self._is_keyed
         sends = list(compress(operations, self._is_send.tolist()))
-        polls = list(compress(operations, (~self._is_send).tolist()))
-        require([operation[0] for operation in sends].count("send") == len(sends))
-        require([operation[0] for operation in polls if operation].count("poll") == len(polls))
-        completed = lengths == COMPLETED_POLL_LENGTH
-        require(bool(np.all(completed | invoked | self._is_send)))  # a poll without a result gets a field
+        require(list(compress(names, self._is_send.tolist())).count("send") == len(sends))
+        require(list(compress(names, is_poll.tolist())).count("poll") == np.count_nonzero(is_poll))
+        completed = is_poll & (lengths == PAIR_LENGTH)
+        require(bool(np.all(completed | invoked | ~is_poll)))  # a poll without a result gets a field
         require(not np.any(completed & invoked) and bool(np.all(lengths <= SEND_LENGTH)))
         results = [operation[1] for operation in compress(operations, completed.tolist())]
         require(value_types(results) <= {dict})
@@ -234,6 +293,29 @@ class BulkOperations:
         self.sizes = np.ones(len(operations), np.int64)
         """The number of rows of each micro-operation."""
         self.sizes[completed] += int_column([sum(map(len, of_key.values())) for of_key in results])
+        self.sizes[self._is_keyed] = self._read_keyed(list(compress(operations, self._is_keyed.tolist())), fields)
+
+    def _read_keyed(self, operations: list[list[Any]], fields: FieldEncoder) -> NDArray[np.int64]:
+        """Read commits and the other values with a row for each key. Returns their numbers of rows."""
+        forms = [COMMIT if operation[0] == "commit" else operation[0] for operation in operations]
+        values = [operation[1] for operation in operations]
+        require([keyed.form for keyed in forms] == [*map(type, values)])
+        counts = int_column(list(map(len, values)))
+        is_object = np.array([keyed.form is dict for keyed in forms], bool)
+        require(bool(np.all(counts[is_object] > 0)))
+        objects = list(compress(values, is_object.tolist()))
+        listed = list(chain.from_iterable(compress(values, (~is_object).tolist())))
+        offsets = list(chain.from_iterable(map(dict.values, objects)))
+        require(value_types(listed) <= {int, str} and value_types(offsets) <= {int})
+        self.names += len(offsets)
+        has_offset = np.repeat(is_object, counts)
+        self._keyed_kinds = np.repeat(int_column([keyed.kind for keyed in forms]), counts)
+        self._keyed_keys = np.empty(len(has_offset), np.int64)
+        self._keyed_keys[has_offset] = int_column([fields.member_codes[key] for key in chain.from_iterable(objects)])
+        self._keyed_keys[~has_offset] = int_column([fields.key_codes[key] for key in listed])
+        self._keyed_offsets = np.full(len(has_offset), NIL)
+        self._keyed_offsets[has_offset] = _offset_column(offsets)
+        return counts
 
     def _read_sends(
         self, sends: list[list[Any]], invoked: NDArray[np.bool_], key_codes: Mapping[int | str, int]
@@ -269,12 +351,16 @@ class BulkOperations:
         length = int(self.sizes.sum())
         starts = np.cumsum(self.sizes) - self.sizes
         kind = np.full(length, Kind.RECORD, np.int64)
-        kind[starts] = np.where(self._is_send, Kind.SEND, Kind.POLL)
+        kind[starts[~self._is_keyed]] = np.where(self._is_send[~self._is_keyed], Kind.SEND, Kind.POLL)
+        keyed = np.repeat(self._is_keyed, self.sizes)
+        kind[keyed] = self._keyed_kinds
         sends = kind == Kind.SEND
         records = kind == Kind.RECORD
         key = np.full(length, NONE)
         offset = np.full(length, NIL)
         value = np.full(length, NIL)
+        key[keyed] = self._keyed_keys
+        offset[keyed] = self._keyed_offsets
         key[sends] = self._send_keys
         key[records] = self._record_keys
         offset[sends] = self._send_offsets

@@ -31,7 +31,17 @@ from logproof.checkers.history.formats.call_fields import (
     has_call_fields,
     plain_name,
 )
-from logproof.checkers.history.formats.call_outcome import outcome_of_call, statements_in, statements_in_result
+from logproof.checkers.history.formats.call_outcome import (
+    StatedOutcomes,
+    Statement,
+    SuccessColumns,
+    label_of,
+    outcome_of_call,
+    stated_outcome,
+    statement_of_type,
+    statements_in,
+    statements_in_result,
+)
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.independent_keys import READ_FUNCTIONS, IndependentKeys
@@ -84,13 +94,17 @@ class Row(NamedTuple):
     fields: dict[str, Json]
     start: Time | None
     end: Time | None
+    names: dict[str, str]
+    """What the file calls each field."""
 
 
 class CallRows:
     """Collects the rows of a file."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, outcomes: StatedOutcomes) -> None:
         self._name = name
+        self._outcomes = outcomes
+        self._success_columns = SuccessColumns()
         self._line = 0
         self._rows: list[Row] = []
 
@@ -131,7 +145,10 @@ class CallRows:
             times["end"] = self._parse_time("time", fields["time"])
         if not any(times.values()) and fields["f"] != "declare":
             self.refuse('lacks the field "start": each call needs the times of its start and its end')
-        self._rows.append(Row(line, fields, times.get("start"), times.get("end")))
+        row = Row(line, fields, times.get("start"), times.get("end"), names)
+        self._rows.append(row)
+        stated, statements = statements_of(row)
+        self._success_columns.add(fields["f"], [*statements, stated] if stated else statements)
 
     def _parse_time(self, name: str, value: Json) -> Time | None:
         if value is None:
@@ -178,8 +195,8 @@ class CallRows:
             self.refuse(f"end = {row.end.number}: must not be before start = {row.start.number}")
         fields = row.fields
         function = fields["f"]
-        event = {name: value for name, value in fields.items() if not is_about_the_ending(name, value)}
-        outcome = self._outcome_of(fields)
+        event = {name: value for name, value in fields.items() if not self._is_about_the_ending(name, value)}
+        outcome = self._outcome_of(row)
         completion = event | {"type": outcome, "value": self._result_of(row, outcome), "error": fields.get("error")}
         moment = (start if end is None else end) or 0
         if start is None and fields.get("time") is None and function not in OBSERVATIONS:
@@ -193,13 +210,27 @@ class CallRows:
         has_ended = end is not None or outcome == "fail"
         return TimedCall(row.line, start, moment, invoke, completion if has_ended else None)
 
-    def _outcome_of(self, fields: Mapping[str, Json]) -> str:
-        others = {name: value for name, value in fields.items() if name not in NAMES or name in ("ok", "error")}
-        statements = list(statements_in(others))
+    def _outcome_of(self, row: Row) -> str:
+        fields = row.fields
         function = fields["f"]
-        if function not in QUERIES and not READS_CALLS.get() and (fields.get("type") is None or function == "cas"):
-            statements += statements_in_result(function, fields.get("result"))
-        return outcome_of_call(fields.get("type"), statements, self.refuse)
+        cells = {row.names[name]: value for name, value in fields.items()}
+        result = fields.get("result")
+        stated, statements = statements_of(row)
+        is_call = row.start and row.end and function not in OBSERVATIONS
+        doubts = self._success_columns.doubts(function, statements, is_query=function in QUERIES) if is_call else ()
+        if function in QUERIES and result is not None:  # the result shows that it has succeeded
+            doubts = (doubt for doubt in doubts if doubt.value is not None)
+        statements += list(doubts)
+        # An empty field counts only in the rows that need it.
+        empty = {label_of(one.name, None) for one in statements if one.value is None}
+        outcomes = {label: outcome for label, outcome in self._outcomes.items() if label[1] or label in empty}
+        chosen = stated_outcome(
+            (result if isinstance(result, dict) and function not in QUERIES else {}) | cells, outcomes
+        )
+        return chosen or outcome_of_call(stated, statements, self.refuse)
+
+    def _is_about_the_ending(self, name: str, value: Json) -> bool:
+        return is_about_the_ending(name, value) or (bool(self._outcomes) and label_of(name, value) in self._outcomes)
 
     def _result_of(self, row: Row, outcome: str) -> Json:
         """The value of a completion: what a call has returned, or else what it was given."""
@@ -211,11 +242,23 @@ class CallRows:
         if fields["f"] in QUERIES and row.end and fields.keys().isdisjoint(("result", "value")):
             self.refuse(f'lacks the field "result", with what the {fields["f"]} has returned')
         own = [name for name, value in fields.items() if name not in NAMES and name != "time" and value is not None]
-        own = [name for name in own if not is_about_the_ending(name, fields[name])]
+        own = [name for name in own if not self._is_about_the_ending(name, fields[name])]
         if fields["f"] in QUERIES and row.end and own and "result" not in fields and fields["value"] is None:
             self.refuse(f'has no "result": rename {shorten_value(own[0])} if it is the result, or add a null "result"')
         has_result = fields["f"] in (*QUERIES, "send", "txn") and fields.get("result") is not None
         return fields["result"] if has_result else fields.get("value")
+
+
+def statements_of(row: Row) -> tuple[Statement | None, list[Statement]]:
+    """What the type of a row says about its outcome, if it has one, and what its other fields say."""
+    fields = row.fields
+    others = {row.names[name]: value for name, value in fields.items() if name not in NAMES or name in ("ok", "error")}
+    statements = list(statements_in(others))
+    function = fields["f"]
+    if function not in QUERIES and not READS_CALLS.get() and (fields.get("type") is None or function == "cas"):
+        in_result = statements_in_result(function, fields.get("result"))
+        statements += (one._replace(name=row.names.get(one.name, one.name)) for one in in_result)
+    return None if fields.get("type") is None else statement_of_type(row.names["type"], fields["type"]), statements
 
 
 def is_about_the_ending(name: str, value: Json) -> bool:
@@ -264,9 +307,9 @@ def name_producers(calls: list[TimedCall]) -> None:
                     call.invoke.setdefault(PRODUCER_NAME, str(call.invoke["process"]))
 
 
-def read_call_rows(chunks: Iterable[bytes], name: str) -> History:
+def read_call_rows(chunks: Iterable[bytes], name: str, outcomes: StatedOutcomes | None = None) -> History:
     """Read a history from rows of calls: JSON objects, one per line or in one array, or CSV with a header."""
-    rows = CallRows(name)
+    rows = CallRows(name, outcomes or {})
     start, chunks = peek(iter(chunks), START_BYTES)
     skipped = SkippedLines()
     spellings = Spellings(name)

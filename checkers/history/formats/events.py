@@ -332,7 +332,7 @@ def _find_operation(value: Json, number: int) -> tuple[str, Any]:
 # ------------------------------------------------------------------------------------------------------- many at once
 
 IS_INPUT = np.isin(np.arange(len(Kind)), INPUT_KINDS)
-IS_OPERATION = np.isin(np.arange(len(Kind)), OPERATIONS)
+IS_COMPARED = np.isin(np.arange(len(Kind)), (*OPERATIONS, *QUERY_KINDS, *COMMIT_KINDS, Kind.OBSERVE))
 
 
 class _Operations:
@@ -354,11 +354,13 @@ class _Operations:
         self.kind = np.append(rows.kind[self.row], int_column([builder.rows["kind"][row] for row in earlier_rows]))
         self.key = np.append(rows.key[self.row], int_column([builder.rows["key"][row] for row in earlier_rows]))
         self.value = np.append(rows.value[self.row], int_column([builder.rows["value"][row] for row in earlier_rows]))
+        self.offset = np.append(
+            rows.offset[self.row], int_column([builder.rows["offset"][row] for row in earlier_rows])
+        )
 
-    def places_of(self, events: Ints) -> Ints:
-        """The positions of the operations of some events, one event after the other."""
+    def places_of(self, events: Ints, count: Ints) -> Ints:
+        """The positions of the first operations of some events, one event after the other."""
         begin = self._begin[events]
-        count = self.count[events]
         places: Ints = np.arange(int(count.sum())) + np.repeat(begin - np.cumsum(count) + count, count)
         return places
 
@@ -379,18 +381,22 @@ def merge_with_invokes(
     invokes[with_earlier_invoke] = len(invokes) + np.arange(len(pairs.earlier))
     completions = completions[(operations.count[completions] > 0) | (columns.type[completions] == EventType.OK)]
     invokes = invokes[completions]
-    if np.any(operations.count[completions] != operations.count[invokes]) or not IS_OPERATION[operations.kind].all():
+    count = operations.count[invokes]
+    goes_on = (operations.count[completions] > count) & (columns.function[completions] == builder.functions.find("txn"))
+    if np.any((operations.count[completions] != count) & ~goes_on) or not IS_COMPARED[operations.kind].all():
         return False
-    completed = operations.places_of(completions)
-    invoked = operations.places_of(invokes)
+    completed = operations.places_of(completions, count)
+    invoked = operations.places_of(invokes, count)
     kind = operations.kind
     key = operations.key
     value = operations.value
     lacks_key = key[completed] == NONE
     differs = IS_INPUT[kind[completed]] & (value[completed] != value[invoked])
     may_repeat_a_list = (kind[completed] == Kind.SEND) & (value[invoked] >= INTERNED)
+    other_commit = np.repeat(goes_on, count) | (operations.offset[completed] != operations.offset[invoked])
     if (
         np.any(kind[completed] != kind[invoked])
+        or np.any((kind[invoked] == Kind.COMMIT) & other_commit)
         or np.any((key[completed] != key[invoked]) & ~lacks_key)
         or np.any(differs & ((value[completed] != NIL) | may_repeat_a_list))
     ):

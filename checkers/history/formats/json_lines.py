@@ -23,6 +23,7 @@ from logproof.checkers.history.formats.field_values import FieldEncoder
 from logproof.checkers.history.formats.independent_keys import IndependentKeys
 from logproof.checkers.history.formats.json_objects import JsonObjects
 from logproof.checkers.history.formats.skipped_lines import SkippedLines
+from logproof.checkers.history.paused_collector import paused_collector
 from logproof.checkers.host.files.decompress import whole_lines
 from logproof.checkers.host.files.json_input import NESTING_MAX, first_repeated, shorten_value
 from logproof.checkers.results.verdict import UserError
@@ -51,6 +52,7 @@ class JsonLinesReader:
     def _where(self) -> str:
         return f"{self._name}, line {self._line}"
 
+    @paused_collector()
     def read(self, blocks: Iterable[bytes]) -> History:
         """Read a history from blocks of whole lines."""
         for block in blocks:

@@ -35,8 +35,14 @@ WORDS: Final[dict[str, Outcome]] = {
 YES: Final = True, "true", "yes", "y", "t", "1"
 NO: Final = False, "false", "no", "n", "f", "0"
 NO_ERROR: Final[tuple[Json, ...]] = "", "none", "nil", "<nil>", "null", "na", "n/a", "nan", "ok", "noerror", [], {}
-SUCCESS_CODE: Final = re.compile(r"0|2\d\d(?: \w+)?")
-"""Of a process, of gRPC or of HTTP."""
+HTTP_SUCCESS: Final = re.compile(r"20[014](?: [\w ]+)?")
+"""202 says only that a request was accepted, and 207 that parts of it may have failed."""
+HTTP_REFUSAL: Final = re.compile(r"4(?!08|99)\d\d(?: [\w ]+)?")
+"""The server has not acted on the request. 408 and 499 are timeouts."""
+OF_HTTP: Final = re.compile(r".*(?:http|resp).*")
+OF_PROCESSES: Final = re.compile(r".*(?:exit|grpc|return).*|rc|ret(?:code|status)")
+"""The names of codes for which only 2xx is a success, and only 0. A client of HTTP writes 0 if it got no response."""
+TIMEOUT: Final = re.compile(r"timed?[ _-]?out|deadline", re.IGNORECASE)
 
 
 def plain(text: str) -> str:
@@ -59,6 +65,17 @@ def outcome_of_success(word: Json) -> Outcome | None:
     return "fail" if word in NO else None
 
 
+def is_success_code(name: str, value: Json) -> bool:
+    if str(value) == "0":
+        return not OF_HTTP.fullmatch(plain(name))
+    return value is True or bool(HTTP_SUCCESS.fullmatch(str(value)) and not OF_PROCESSES.fullmatch(plain(name)))
+
+
+def is_refusal(name: str, value: Json) -> bool:
+    """Whether a code agrees with another field that says that its call has had no effect."""
+    return bool(HTTP_REFUSAL.fullmatch(str(value)) and not OF_PROCESSES.fullmatch(plain(name)))
+
+
 def outcome_in(name: str, value: Json) -> Outcome | None:
     """What a field says about its call. None if it is about something else, or empty."""
     meaning = meaning_of(name)
@@ -66,8 +83,7 @@ def outcome_in(name: str, value: Json) -> Outcome | None:
     if meaning is None or value is None or word == "":
         return None
     if meaning == "status":
-        is_success = value is True or SUCCESS_CODE.fullmatch(str(value))
-        return "ok" if is_success else outcome_in_word(value) or "unclear"
+        return "ok" if is_success_code(name, value) else outcome_in_word(value) or "unclear"
     if meaning == "success":
         return outcome_of_success(word) or outcome_in_word(value) or "unclear"
     if word in NO or word in NO_ERROR:

@@ -25,11 +25,18 @@ import msgspec
 
 from logproof.checkers.history.events.builder import HistoryBuilder
 from logproof.checkers.history.events.history import History, Json
-from logproof.checkers.history.formats.call_outcome import outcome_of_call, statements_in, statements_in_result
+from logproof.checkers.history.formats.call_outcome import (
+    StatedOutcomes,
+    Statement,
+    outcome_of_call,
+    stated_outcome,
+    statements_in,
+    statements_in_result,
+)
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
-from logproof.checkers.history.formats.outcome_fields import meaning_of
+from logproof.checkers.history.formats.outcome_fields import TIMEOUT, Outcome, meaning_of
 from logproof.checkers.history.formats.skipped_lines import SkippedLines, unread_field
 from logproof.checkers.history.formats.timed_calls import TimedCall, events_in_order
 from logproof.checkers.host.files.decompress import START_BYTES, numbered_lines, peek
@@ -49,8 +56,9 @@ NEVER_RETURNED = (None, -1, MAX_INTEGER)
 class Operations:
     """Collects the operations of a file."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, outcomes: StatedOutcomes) -> None:
         self._name = name
+        self._outcomes = outcomes
         self._line = 0
         self._calls: list[TimedCall] = []
         self.unread: dict[str, None] = {}
@@ -89,9 +97,11 @@ class Operations:
         if isinstance(output, bool) and not is_read:
             output_fields = {"ok": output}
         kind = _completion_type(function, output_fields)
-        if kind == "ok":
-            in_output = () if is_read or isinstance(output, dict) else statements_in_result(function, output)
-            kind = outcome_of_call(None, [*statements_in(others), *in_output], self._refuse)
+        statements = [*statements_in(others), *([] if kind == "ok" else [Statement("Output", output, kind)])]
+        if kind == "ok" and not is_read and not isinstance(output, dict):
+            statements += statements_in_result(function, output)
+        stated = stated_outcome({**others, "result": output}, self._outcomes)
+        kind = stated or outcome_of_call(None, statements, self._refuse)
         if is_read and kind == "ok":
             value = None if output_fields.get("exists") is False else output_fields.get("value")
         completion = event | {"type": kind, "value": value}
@@ -134,22 +144,22 @@ class Operations:
         return builder.build()
 
 
-def _completion_type(function: str, output: Mapping[str, Any]) -> str:
+def _completion_type(function: str, output: Mapping[str, Any]) -> Outcome:
     """How an operation ended, according to the fields of its output.
 
     If there is `exists`, the output has all fields of porcupine's etcdOutput, and `ok` applies only to a
     compare-and-set.
     """
-    if output.get("unknown"):
+    if output.get("unknown") or TIMEOUT.search(str(output.get("err"))):
         return "info"
     if output.get("ok") is False and (function == "cas" or "exists" not in output):
         return "fail"
     return "info" if output.get("err") else "ok"
 
 
-def read_porcupine(chunks: Iterable[bytes], name: str) -> History:
+def read_porcupine(chunks: Iterable[bytes], name: str, outcomes: StatedOutcomes | None = None) -> History:
     """Read a history from porcupine's operations, one per line or in one array."""
-    operations = Operations(name)
+    operations = Operations(name, outcomes or {})
     skipped = SkippedLines()
     for line, text in objects_in(chunks, name, PART_OF_OPERATION, skipped):
         operations.add(text, line)

@@ -127,8 +127,9 @@ def operation_starts(history: History) -> NDArray[np.intp]:
     """The events at which operations begin: invokes, and completions without an invoke that say what happened."""
     alone = np.flatnonzero((history.type == EventType.OK) & (history.partner == NONE))
     if len(alone):
-        with_operations = np.unique(history.event[history.kind != Kind.OBSERVE])
-        alone = alone[np.isin(alone, with_operations)]
+        has_operation = np.zeros(len(history), bool)
+        has_operation[history.event[history.kind != Kind.OBSERVE]] = True
+        alone = alone[has_operation[alone]]
     return np.sort(np.concatenate([np.flatnonzero(history.type == EventType.INVOKE), alone]))
 
 

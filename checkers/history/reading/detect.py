@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 
 from logproof.checkers.history.events.history import History
+from logproof.checkers.history.formats.call_outcome import StatedOutcomes
 from logproof.checkers.history.formats.call_rows import is_call_rows, read_call_rows
 from logproof.checkers.history.formats.jepsen_edn import read_edn
 from logproof.checkers.history.formats.jepsen_store import history_in, read_both, stored_file
@@ -27,14 +28,15 @@ from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX, peek, re
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.verdict import UserError
 
+ROW_READERS: Mapping[str, Callable[..., History]] = {"porcupine": read_porcupine, "calls": read_call_rows}
+"""The formats with one row for each call. Their readers also take what the user says about outcomes."""
 READERS: Mapping[str, Callable[[Iterable[bytes], str], History]] = {
     "json-lines": read_json_lines,
     "json": read_json,
     "edn": read_edn,
     "jepsen-txt": read_text,
     "jepsen-log": read_log,
-    "porcupine": read_porcupine,
-    "calls": read_call_rows,
+    **ROW_READERS,
 }
 TOOL_FORMATS = (
     "verifiable",
@@ -69,11 +71,14 @@ class OpenFile:
     reader: Callable[[], History] | None = None
     """Takes the place of the format's reader."""
 
-    def read_history(self) -> History:
+    def read_history(self, outcomes: StatedOutcomes | None = None) -> History:
         """The history. Raises UserError, with the place, if it is malformed or has no events."""
         if self.format not in READERS:
             raise UserError(f"{self.name}: is not a history of operations, but has the format {self.format}")
-        history = self.reader() if self.reader else READERS[self.format](self.chunks, self.name)
+        if self.format in ROW_READERS:
+            history = ROW_READERS[self.format](self.chunks, self.name, outcomes)
+        else:
+            history = self.reader() if self.reader else READERS[self.format](self.chunks, self.name)
         if not len(history):
             raise UserError(f"{self.name}: has no events; a history has at least one")
         return history

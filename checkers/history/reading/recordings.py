@@ -9,8 +9,9 @@ from pathlib import Path
 
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.events.history import History
+from logproof.checkers.history.formats.call_outcome import StatedOutcomes
 from logproof.checkers.history.formats.json_objects import first_objects
-from logproof.checkers.history.reading.detect import AUTO, READERS, OpenFile, Progress, open_files
+from logproof.checkers.history.reading.detect import AUTO, READERS, ROW_READERS, OpenFile, Progress, open_files
 from logproof.checkers.history.tool_output.console_consumer import read_console_consumer
 from logproof.checkers.history.tool_output.console_values import read_console_values
 from logproof.checkers.history.tool_output.dump_log import read_dump_log
@@ -47,6 +48,7 @@ class ReadOptions:
     sent: Sequence[Path] = ()
     """Further files: exports whose records are acknowledgements."""
     progress: Progress | None = None
+    outcomes: StatedOutcomes = field(default_factory=dict)
 
 
 def _has_structured_value(record: Mapping[str, object]) -> bool:
@@ -75,6 +77,8 @@ class Recordings:
                 raise UserError(
                     f"--sent {file.name}: must be an export as CSV or JSON, but its format is {file.format}"
                 )
+        if options.outcomes and not any(file.format in ROW_READERS for file in self.files):
+            raise UserError("--outcome is about histories with one row for each call, and no file is one")
         self._refuse_copies()
         for option, values in (("topic", options.topics), ("partition", options.partitions), ("group", options.groups)):
             for name, value in values.items():
@@ -109,7 +113,7 @@ class Recordings:
     def histories(self) -> Iterator[tuple[int, History]]:
         """Read and yield the histories, each with its number."""
         files = sorted(enumerate(self.files), key=lambda entry: entry[1].name)  # so that their order changes nothing
-        return ((number, file.read_history()) for number, file in files if file.format in READERS)
+        return ((number, file.read_history(self._options.outcomes)) for number, file in files if file.format in READERS)
 
     def has_structured_values(self) -> bool:
         """Whether an export begins with values that are JSON objects or arrays, and not texts."""

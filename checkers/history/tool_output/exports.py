@@ -93,7 +93,8 @@ class Export:
         for name, value in fields.items():
             if name not in read and name.strip():
                 self.unread[name] = None
-                if self.file.options.is_sent and outcome_in(name, value) not in (None, "ok"):
+                is_blank = meaning_of(name) in ("success", "status") and value in (None, "")
+                if self.file.options.is_sent and (is_blank or outcome_in(name, value) not in (None, "ok")):
                     advice = "each row of --sent counts as acknowledged, so leave out the other rows, or this column"
                     self.file.refuse(line, f"{shorten_value(name)} = {shorten_value(value)}: {advice}")
 

@@ -189,4 +189,5 @@ def _facts(topic: DeclaredTopic, cluster: DeclaredCluster | None) -> TopicFacts:
         problem="; ".join(problems),
         declared=settings,
         cluster_size=brokers,
+        has_elr=cluster.has_elr if cluster else None,
     )

@@ -12,13 +12,15 @@ from logproof.checkers.results.verdict import VerdictName
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from logproof.systems.audit.settings.clients import Client
 from logproof.systems.audit.settings.cluster import MIN_ISR, UNCLEAN, ClusterFacts, Placement, TopicFacts
-from logproof.systems.audit.settings.exposure import findings_for
+from logproof.systems.audit.settings.exposure import avoidable_losses, findings_for
 from logproof.systems.audit.settings.risks import FAILURES, failures_of, failures_survived
 from logproof.systems.audit.settings.setups import HARMS, Harm, Producer, Setup
 
 INT32_DIGITS: Final = 10
 BY_SETTINGS: Final = "lost-by-settings"
 """The losses that a setting can prevent, and not only eligible leader replicas."""
+KNOWN_LOSSES: Final = "known-losses"
+"""Every loss that the files show. It leaves out only the doubt whether a cluster has eligible leader replicas."""
 WRITTEN_BY_BROKERS: Final = frozenset({OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "__share_group_state"})
 """Coordinators wait for all replicas in sync, and neither repeat nor reorder what they write."""
 
@@ -83,7 +85,7 @@ class SettingsAudit:
     scope: Scope
 
     def topics_where(self, harm: str) -> set[str]:
-        """The topics to which a harm, or `BY_SETTINGS`, can happen with some producer."""
+        """The topics to which a harm, `BY_SETTINGS` or `KNOWN_LOSSES` can happen with some producer."""
         assessed = (line for section in self.sections for line in section.topics.items())
         if harm == BY_SETTINGS:
             return {
@@ -92,13 +94,25 @@ class SettingsAudit:
                 if assessment.failures("lost") and not assessment.needs_elr
                 for name in names
             }
+        harm = "lost" if harm == KNOWN_LOSSES else harm
         return {name for assessment, names in assessed if assessment.failures(cast("Harm", harm)) for name in names}
 
     @property
     def verdict(self) -> VerdictName:
         """Violated if a harm of `fail_on` can happen. It holds only if everything could be read."""
-        is_violated = self.skips_records or any(map(self.topics_where, self.fail_on))
+        is_violated = self.skips_records or bool(self.losing_findings) or any(map(self.topics_where, self.fail_on))
         return Conclusion(self.scope, is_violated).verdict
+
+    @property
+    def losing_findings(self) -> list[str]:
+        """The findings that lose messages here, and that a setting prevents, or a newer version if that counts."""
+        losses = avoidable_losses(self.cluster, self.clients) if self.fails_on("lost") else ()
+        return [loss.name for loss in losses if not loss.needs_upgrade or self.counts_upgrades]
+
+    @property
+    def counts_upgrades(self) -> bool:
+        """Whether a loss counts that only a newer version prevents."""
+        return "lost" in self.fail_on or KNOWN_LOSSES in self.fail_on
 
     @property
     def skips_records(self) -> bool:
@@ -222,8 +236,9 @@ def assess_topic(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -
     is_unclean = cluster.is_kafka and topic.config.get(UNCLEAN, "").lower() == "true"
     reported_min_isr = min_isr_of(topic) if cluster.is_kafka else None
     min_isr = reported_min_isr or 2  # an unknown value is taken to be safe
+    has_elr = topic.has_elr if cluster.has_elr is None else cluster.has_elr
     for replicas, partitions in sorted(by_size.items()):
-        setup = Setup(replicas, min_isr, is_unclean, has_elr=cluster.has_elr is not False, producer=producer)
+        setup = Setup(replicas, min_isr, is_unclean, has_elr=has_elr is not False, producer=producer)
         needed = setup.needed_for_write
         racks = {tuple(map(cluster.racks.get, partition.replicas)) for partition in partitions}
         are_racks_known = all(all(placement) for placement in racks)

@@ -34,6 +34,8 @@ class TopicFacts:
     """Where files set its settings, or leave them at their defaults."""
     cluster_size: int | None = None
     """The number of brokers that files declare for it."""
+    has_elr: bool | None = None
+    """Whether a new cluster of the image that files declare for it has eligible leader replicas."""
 
 
 @dataclass(frozen=True)

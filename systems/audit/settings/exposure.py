@@ -5,7 +5,7 @@ Left out: the version of the cluster, which brokers don't tell; what only the co
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
@@ -257,3 +257,25 @@ def findings_for(cluster: ClusterFacts, clients: Sequence[Client]) -> dict[str, 
         for feature, (is_used, names) in CONDITIONS.items()
         if is_used(usage) and (cluster.is_kafka or feature in CLIENT_FEATURES)
     }
+
+
+class AvoidableLoss(NamedTuple):
+    """A finding that loses records, and to which a cluster or a client is exposed by its own choice."""
+
+    name: str
+    needs_upgrade: bool
+    """Whether only a newer version prevents it, and no setting."""
+
+
+def avoidable_losses(cluster: ClusterFacts, clients: Sequence[Client]) -> Iterator[AvoidableLoss]:
+    """Yield those that apply. Other findings lose records with Kafka's defaults, or need an operator."""
+    names = {name for of_feature in findings_for(cluster, clients).values() for name in of_feature}
+    java = Usage(cluster, clients).clients_of("java")
+    resets_to_end = (client for client in java if client.value("auto.offset.reset") != "earliest")
+    if "early-auto-commit" in names:
+        yield AvoidableLoss("early-auto-commit", needs_upgrade=False)
+    if "follower-reset" in names and any(client.value("client.rack") for client in resets_to_end):
+        yield AvoidableLoss("follower-reset", needs_upgrade=False)
+    if any(client.is_transactional for client in clients):
+        of_version_1 = (name for name in ("delayed-marker", "partial-load") if name in names)
+        yield from (AvoidableLoss(name, needs_upgrade=True) for name in of_version_1)

@@ -156,13 +156,18 @@ def verdict_on_topics(result: SettingsAudit) -> str:
     failing = count_harms(result, failing=True)
     lacking_elr = len(result.topics_where("lost") - result.topics_where(BY_SETTINGS))
     if result.verdict == "holds":
-        may_lack_elr = result.cluster.has_elr is None and "lost" not in result.fail_on
-        subject = "no setting" if lacking_elr or may_lack_elr else "none"
         verbs = ", ".join(VERBS[harm] for harm in HARMS if result.fails_on(harm))
         harms = " or ".join(verbs.rsplit(", ", 1))  # "lose, repeat or reorder"
+        bugs = [name for names in result.findings.values() for name in names if FINDINGS_BY_NAME[name].loses_records]
+        may_lack_elr = result.cluster.has_elr is None and "lost" not in result.fail_on
+        subject = "no setting" if lacking_elr or may_lack_elr else "none"
         text = f"{subject} of {total} can {harms} acknowledged messages"
+        if bugs and result.fails_on("lost"):
+            text += f", apart from {quantity(len(bugs), 'known bug')}"
     elif result.verdict == "violated":
         text = f"of {total}, {failing} acknowledged messages" if failing else f"the settings of {total} are right"
+        if result.losing_findings:
+            text += f"; messages can be lost by {', '.join(result.losing_findings)}"
     elif result.cluster.topics:
         text = "no risk was found, but not everything could be read"
     else:
@@ -202,6 +207,12 @@ def assumptions_of(result: SettingsAudit) -> list[str]:
     return list(dict.fromkeys(notes))
 
 
+def remedies_of(result: SettingsAudit) -> list[str]:
+    """The commits that skip records, what to set, and what to do about the findings that lose messages here."""
+    findings = (f"Against {name}: {FINDINGS_BY_NAME[name].remedy}" for name in result.losing_findings)
+    return [*result.cluster.commits_beyond_end, *fixes_of(result), *findings]
+
+
 def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
     """The verdict, the fixes, a table for each producer with the details of its lines, findings, and the scope."""
     verdict, cluster = summary(result)
@@ -209,7 +220,7 @@ def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
     assumptions = assumptions_of(result)
     if len(assumptions) > ASSUMPTIONS_SHOWN:
         assumptions[ASSUMPTIONS_SHOWN:] = [f"{len(assumptions) - ASSUMPTIONS_SHOWN:,} more notes are in --json."]
-    for text in (*result.cluster.commits_beyond_end, *fixes_of(result), *assumptions):
+    for text in (*remedies_of(result), *assumptions):
         yield from indented(printable(text), indent=0, width=width)
     sections = sections_to_show(result)
     for section in sections:
@@ -266,6 +277,7 @@ def as_json(result: SettingsAudit) -> dict[str, Any]:
         "eligible_leader_replicas": cluster.has_elr,
         "assumptions": assumptions_of(result),
         "changes": [change._asdict() for change in changes_of(result)],
+        "losing_findings": result.losing_findings,
         "commits_beyond_end": list(cluster.commits_beyond_end),
         "answers": [
             assessment_as_json(assessment, topics, section.client)
@@ -340,7 +352,7 @@ def as_page(result: SettingsAudit) -> str:
     parts = {
         "headings": HEADINGS,
         "sections": sections,
-        "fixes": [*result.cluster.commits_beyond_end, *fixes_of(result)],
+        "fixes": remedies_of(result),
         "findings": findings,
     }
     return render_page(Path(__file__).with_name("settings_audit.html"), title, audit=texts | parts, scope=result.scope)

@@ -70,20 +70,65 @@ def test_joined_files_have_no_verdict_until_the_user_says_what_gives_the_order(r
     assert "--order-by times" in check_history(joined).scope.gaps[0].reason
 
 
-@pytest.mark.parametrize(("indexes", "verdict"), [((0, 1, 2, 3), "holds"), ((0, 1, 0, 1), "unknown")])
-def test_one_count_of_all_events_gives_their_order(indexes, verdict, tmp_path):
-    events = [*events_of(READ | {"value": None}, 20), *events_of(WRITE, 10)]
+@pytest.mark.parametrize(
+    ("read", "indexes", "verdict"),
+    [(None, (0, 1, 2, 3), "unknown"), (1, (0, 1, 2, 3), "violated"), (1, (0, 1, 0, 1), "unknown")],
+)
+def test_one_count_of_all_events_shows_that_no_files_were_joined(read, indexes, verdict, tmp_path):
+    events = [*events_of(READ | {"value": read}, 20), *events_of(WRITE, 10)]
     numbered = [event | {"index": index} for event, index in zip(events, indexes, strict=True)]
     for history in numbered, save(tmp_path, "numbered", numbered):
         result = check_history(history)
         assert (result.verdict, result.not_examined[0].what) == (verdict, "which order the events really had")
 
 
-@pytest.mark.parametrize(("read", "verdict"), [(None, "holds"), (1, "violated")])
-def test_processes_that_take_turns_keep_the_verdict_of_their_lines(read, verdict):
+@pytest.mark.parametrize(("read", "verdict"), [(None, "unknown"), (1, "violated")])
+def test_processes_that_take_turns_do_not_hold_against_their_times(read, verdict):
     last_read = events_of(READ | {"value": 1}, 30)
     result = check_history([*events_of(READ | {"value": read}, 20), *events_of(WRITE, 10), *last_read])
     assert (result.verdict, result.not_examined[0].what) == (verdict, "which order the events really had")
+
+
+def test_the_times_count_beside_the_output_of_a_tool(tmp_path):
+    def send(process, offset, start):
+        call = {"process": process, "f": "send", "value": [["send", "t-0", f"m{offset}"]]}
+        invoke, completion = events_of(call, start)
+        return [invoke, completion | {"value": [["send", "t-0", [offset, f"m{offset}"]]]}]
+
+    read = save(tmp_path, "read", [RECORD | {"offset": at, "value": f"m{at}"} for at in range(2)])
+    files = [save(tmp_path, "sent", send(0, 0, 20) + send(1, 1, 10)), read]
+    verdicts = [check_history(files, order_by=order).verdict for order in (None, "lines", "times")]
+    assert verdicts == ["unknown", "holds", "violated"]
+
+
+def two_groups(name, billing_reads):
+    """The group `audit` reads both messages. `billing` commits both."""
+
+    def call(process, function, argument, result):
+        fields = {"process": process, "f": function} | ({} if process == "p" else {name: process})
+        return [fields | {"type": "invoke", "value": argument}, fields | {"type": "ok", "value": result}]
+
+    records = [[0, "a"], [1, "b"]]
+    events = call(
+        "p", "send", [["send", "t-0", value] for _, value in records], [["send", "t-0", one] for one in records]
+    )
+    for group, count in (("audit", 2), ("billing", billing_reads)):
+        events += call(group, "subscribe", ["t"], ["t"]) + call(
+            group, "poll", [["poll"]], [["poll", {"t-0": records[:count]}]]
+        )
+    return events + call("billing", "commit", {"t-0": 2}, {"t-0": 2})
+
+
+@pytest.mark.parametrize("name", ["group_id", "groupId", "group.id", "Group", "consumer_group", "gruop"])
+def test_a_field_that_may_be_meant_as_another_one_hides_no_fault(name):
+    assert check_history(two_groups("group", 1)).verdict == "violated"
+    assert check_history(two_groups(name, 2)).verdict == "holds"
+    result = check_history(two_groups(name, 1))
+    assert result.verdict == "unknown"
+    assert f"violated (missed_by_group) with {name} as group. Rename what is meant so, or use --ignore" in str(
+        result.scope.gaps
+    )
+    assert check_history(two_groups(name, 1), ignore=name).verdict == "holds"
 
 
 def test_times_that_change_no_verdict_are_only_named():

@@ -101,7 +101,7 @@ def dedicated(tag, controller, broker):
         ({"a.tf": TERRAFORM + 'variable "isr" { default = 2 }', "terraform.tfvars.json": '{"isr": 1}'}, 1, "tfvars"),
         (dedicated(":4.4.0", controller=1, broker=2), 1, "KAFKA_MIN_INSYNC_REPLICAS to 2"),
         (dedicated(":4.4.0", controller=2, broker=1), 0, "holds"),
-        (dedicated(":3.9.0", controller=1, broker=2), 0, "holds"),
+        (dedicated(":3.9.0", controller=1, broker=2), 1, "are right; 2 can lose some only for lack of eligible"),
         (dedicated("", controller=2, broker=1), 2, "set it on the brokers too"),
         ({"compose.yml": compose(3, 2, "confluentinc/confluent-local:7.6.0")}, 1, "OFFSETS_TOPIC_REPLICATION_FACTOR"),
         ({"compose.yml": compose(3, 2).replace("*node", "{<<: *node, environment: {A: b}}")}, 1, "violated"),
@@ -120,6 +120,30 @@ def dedicated(tag, controller, broker):
 def test_the_verdict_follows_the_rules_of_each_tool(files, code, text):
     found, output = run(files)
     assert (found, text in output) == (code, True), output
+
+
+def test_a_loss_that_only_a_newer_kafka_prevents_can_be_left_out():
+    assert run(dedicated(":3.9.0", controller=1, broker=2), ".", "--fail-on", "lost-by-settings")[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("library", "settings", "finding", "by_settings"),
+    [
+        ("java", "group.id=g\ngroup.protocol=consumer", "early-auto-commit", 1),
+        ("java", "group.id=g\ngroup.protocol=consumer\nenable.auto.commit=false", None, 0),
+        ("java", "group.id=g\nclient.rack=a", "follower-reset", 1),
+        ("java", "group.id=g\nclient.rack=a\nauto.offset.reset=earliest", None, 0),
+        ("librdkafka", "transactional.id=t\nenable.idempotence=true", "delayed-marker", 0),
+        ("java", "transactional.id=t", None, 0),
+    ],
+)
+def test_a_known_loss_that_a_client_can_avoid_fails_the_audit(library, settings, finding, by_settings):
+    files = dedicated(":4.4.0", controller=2, broker=2) | {"client.txt": settings}
+    options = ".", "--client", f"{library}:client.txt"
+    code, output = run(files, *options)
+    assert (code, f"Against {finding}: " in output) == (int(bool(finding)), bool(finding)), output
+    assert finding or "acknowledged messages, apart from" in output
+    assert run(files, *options, "--fail-on", "lost-by-settings")[0] == by_settings
 
 
 @pytest.mark.parametrize(

@@ -94,6 +94,10 @@ def test_a_plan_is_printed_without_recording(toy: ToyLog) -> None:
         ([], "name either a system"),
         (["toy", "--bootstrap", "a:1"], "name either a system"),
         (["toy"], "--out FILE is missing: it names the file to which the history is written"),
+        (
+            ["--bootstrap", "127.0.0.1:1", "--out", "/dev/null"],
+            "must be a regular file, since the history is read again",
+        ),
         (["toy", "--client", "a=b"], "--client can be used only with --bootstrap"),
         (["toy", "--set", "clients"], "--set clients: must be NAME=VALUE"),
         (["toy", "--set", "clients=0"], "clients = 0: must be from 1 to 64"),

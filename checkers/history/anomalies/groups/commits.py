@@ -181,7 +181,7 @@ def commits_beyond_end_across_files(models: Sequence[GroupModel], fates: Fates) 
     highest = np.full(len(fates.ledger.logs), NIL)
     np.maximum.at(highest, fates.messages.log[fates.messages.is_known], fates.messages.offset[fates.messages.is_known])
     for model in models:
-        for commit in model.commits:
+        for commit in commits_and_their_traces(model):
             end = ends.get(str(model.analysis.key(commit.key)), NIL)
             if 0 <= highest[model.analysis.log_of_key[commit.key]] < end < commit.offset:
                 evidence: Evidence = {"end_offset": end, "operations": [model.place(commit.event)]}

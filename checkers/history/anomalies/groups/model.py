@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable
 from functools import cached_property
+from operator import attrgetter
 from typing import NamedTuple, TypeVar
 
 import numpy as np
@@ -90,8 +91,10 @@ class GroupModel:
         """The process that polls for each member: one that has its name, or has its name in the field `member`."""
         history = self.history
         named = {Member(consumer.group, str(self.process_name(consumer))): consumer for consumer in self.polls}
-        for event, fields in history.fields.items():
-            if isinstance(name := fields.get("member"), str) and (consumer := self.consumers.at(event)) in self.polls:
+        names = {event: fields["member"] for event, fields in history.fields.items() if "member" in fields}
+        pairs = [*zip(self.consumers.at_each(np.array([*names], np.int64)), map(str, names.values()), strict=True)]
+        for consumer, name in reversed(dict.fromkeys(reversed(pairs))):  # each once, at its last place
+            if consumer in self.polls:
                 named[Member(consumer.group, name)] = consumer
         return named
 
@@ -132,13 +135,13 @@ class GroupModel:
     def own_deliveries(self) -> dict[tuple[Consumer, int], list[Delivery]]:
         """The deliveries that have offsets, by consumer and key."""
         with_offsets = (delivery for delivery in self.deliveries if len(delivery.offsets))
-        return grouped(with_offsets, lambda delivery: (delivery.consumer, delivery.key))
+        return grouped(with_offsets, attrgetter("consumer", "key"))
 
     @cached_property
     def deliveries_by_partition(self) -> dict[GroupPartition, list[Delivery]]:
         """The deliveries that have offsets."""
         with_offsets = (delivery for delivery in self.deliveries if len(delivery.offsets))
-        return grouped(with_offsets, lambda delivery: (delivery.consumer.group, delivery.key))
+        return grouped(with_offsets, attrgetter("consumer.group", "key"))
 
     @cached_property
     def last_deliveries(self) -> dict[tuple[Consumer, int], int]:
@@ -177,7 +180,7 @@ class GroupModel:
     @cached_property
     def offsets(self) -> dict[GroupPartition, list[OffsetOperation]]:
         """The commits and fetches of each partition of a group."""
-        return grouped(self.offset_operations, lambda operation: (operation.consumer.group, operation.key))
+        return grouped(self.offset_operations, attrgetter("consumer.group", "key"))
 
     # ----------------------------------------------------------------------------------------- what is around the group
 

@@ -15,7 +15,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from itertools import groupby, starmap
+from itertools import groupby, pairwise, starmap
 
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Delivery
@@ -60,7 +60,10 @@ def overlaps(works: Sequence[Work]) -> Iterator[tuple[Work, Work]]:
 
 def overlapping_owners(model: GroupModel) -> Iterator[Case | NotExamined]:
     """Two members of a named group that owned a partition at the same time, as their polls and commits show."""
-    works = work_of(model) if model.tenures.all else []
+    pairs = (pair for tenures in model.tenures_by_partition.values() for pair in pairwise(tenures))
+    if all(one.has_ended_before(other.begin.event + 1) for one, other in pairs):
+        return
+    works = work_of(model)
     works_of_member = grouped(works, lambda work: (work.tenure.consumer, str(work.name)))
     undecided = 0
     for one, other in overlaps(works):
@@ -98,17 +101,18 @@ def judge_overlap(one: Work, other: Work, own_works: Sequence[Work]) -> Case | N
             "expelled"
         )
         return NotExamined("two_owners", why)
-    if poll := poll_without_expulsion(one, other):
+    if poll := poll_without_expulsion(one, other, own_works):
         evidence = describe_owners(one, other) | {"operations": model.indexes(*assignments, poll.end)}
         return Case(evidence, NO_EXPULSION, is_doubt=True, lacks=REBALANCES)
     return None
 
 
-def poll_without_expulsion(one: Work, other: Work) -> Delivery | None:
+def poll_without_expulsion(one: Work, other: Work, own_works: Sequence[Work]) -> Delivery | None:
     """A poll of the former owner beside the next one, if nothing says that either of them was expelled.
 
     An expelled member reads on until it notices. Then it loses its partitions, or a commit of it fails. A plain
-    revocation may stand for that loss, unless the two have read in turns and tell no generations.
+    revocation may stand for that loss, unless the member keeps another partition, or the two have read in turns and
+    tell no generations.
     """
     model = one.model
     poll = poll_beside(one, other)
@@ -121,6 +125,8 @@ def poll_without_expulsion(one: Work, other: Work) -> Delivery | None:
     if one.tenure.end is None:
         may_notice_later = not model.settings.drained and len(turns_of(one, other, handover)) < TURNS_MIN
         return None if may_notice_later or other.tenure.has_ended_before(poll.begin) else poll
+    if any(work.tenure.begin.event < handover and work.last_event > one.tenure.end.event for work in own_works):
+        return poll
     has_generations = one.has_generation and other.has_generation
     return poll if not has_generations and len(turns_of(one, other, handover)) >= TURNS_MIN else None
 

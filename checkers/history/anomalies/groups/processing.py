@@ -136,7 +136,7 @@ class Files:
             partition = self._partition(model, delivery.consumer.group, delivery.key)
             first_events = self._polled_at[partition].setdefault(model, {})
             begin = begin_of(model.history, delivery.end)
-            for offset in delivery.offsets.tolist():
+            for offset in delivery.offsets:
                 first_events[offset] = min(first_events.get(offset, begin), begin)
 
     def _polled(self, partition: Partition) -> set[int]:

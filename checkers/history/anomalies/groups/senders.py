@@ -131,7 +131,7 @@ class Senders:
 
     @cached_property
     def _stretches(self) -> dict[Tenure, Stretch]:
-        stretches = {}
+        stretches: dict[Tenure, Stretch] = {}
         for tenures in self._model.tenures_by_partition.values():
             owners = [[*own] for _, own in groupby(tenures, lambda tenure: (tenure.consumer, tenure.member))]
             for own, following in zip(owners, [*owners[1:], None], strict=True):

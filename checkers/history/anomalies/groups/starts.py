@@ -119,4 +119,5 @@ def look_up(model: GroupModel, delivery: Delivery, own: Delivery | None, tenure:
     if (choice is not None and choice.function == "assign") or (own and delivery.offsets[0] == own.offsets[-1] + 1):
         return None
     polls = model.polls[delivery.consumer]
-    return polls.begins[bisect_right(polls.ends, NONE if own is None else own.end)]
+    first = bisect_right(polls.ends, NONE if own is None else own.end)
+    return polls.begins[first] if first < len(polls.begins) else None  # else it has both from one operation

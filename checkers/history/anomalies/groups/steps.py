@@ -5,16 +5,24 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from itertools import pairwise, repeat
+from typing import Any, NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.events.event_fields import int_field, string_field
-from logproof.checkers.history.events.grouping import Bools, Ints, is_group_start
+from logproof.checkers.history.events.event_fields import operation_fields
+from logproof.checkers.history.events.grouping import (
+    Bools,
+    Ints,
+    first_in_groups,
+    is_group_start,
+    last_before,
+    number_pairs,
+)
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
 from logproof.checkers.history.events.outcomes import rows_at_outcomes
 from logproof.checkers.history.logs.subscriptions import ASSIGNING, events_of, seek_rows
@@ -34,28 +42,29 @@ class Consumers:
     """The consumer of each event. An event without a group has the one that its process has named last, or first."""
 
     def __init__(self, history: History) -> None:
-        self._history = history
-        self._events: dict[int, list[int]] = {}
-        self._groups: dict[int, list[str]] = {}
-        for event in sorted(history.fields):
-            if isinstance(group := history.fields[event].get("group"), str):
-                process = int(history.process[event])
-                groups = self._groups.setdefault(process, [])
-                if groups[-1:] != [group]:
-                    groups.append(group)
-                    self._events.setdefault(process, []).append(event)
-
-    @property
-    def in_groups(self) -> list[int]:
+        codes: dict[str, int] = {}
+        named = np.full(len(history), NONE)
+        groups = {event: fields["group"] for event, fields in history.fields.items() if "group" in fields}
+        named[[*groups]] = [codes.setdefault(str(group), len(codes)) for group in groups.values()]
+        naming = np.flatnonzero(named != NONE)
+        process = history.process.astype(np.int64)
+        last = last_before(process, np.arange(len(history)), process[naming], naming)
+        first = first_in_groups(process[naming], len(history.processes.names), named[naming], NONE)
+        # The index NONE (-1) selects the appended value.
+        pairs = number_pairs(process, np.where(last == NONE, first[process], np.append(named[naming], NONE)[last]))
+        names = [*codes, None]
+        self._all = [
+            Consumer(one, names[code]) for one, code in zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True)
+        ]
+        self._of_event = pairs.number
+        self.in_groups: list[int] = np.flatnonzero(first != NONE).tolist()
         """The processes that name a group."""
-        return list(self._groups)
 
     def at(self, event: int) -> Consumer:
-        process = int(self._history.process[event])
-        if process not in self._groups:
-            return Consumer(process, None)
-        latest = bisect_right(self._events[process], event) - 1
-        return Consumer(process, self._groups[process][max(latest, 0)])
+        return self._all[self._of_event.item(event)]
+
+    def at_each(self, events: NDArray[Any]) -> Iterator[Consumer]:
+        return map(self._all.__getitem__, self._of_event[events].tolist())
 
 
 class Choice(NamedTuple):
@@ -73,7 +82,7 @@ class Delivery(NamedTuple):
     key: int
     begin: int
     end: int
-    offsets: Ints
+    offsets: Sequence[int]
     is_ok: bool
 
 
@@ -95,7 +104,7 @@ class Seek(NamedTuple):
     offset: int | None
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(slots=True, eq=False)
 class OffsetOperation:
     """A commit of one key that may have taken effect, or a fetch of its committed offset that succeeded.
 
@@ -134,25 +143,24 @@ def begin_of(history: History, outcome: int) -> int:
     return outcome if partner == NONE else partner
 
 
+def begins_of(history: History, outcomes: NDArray[Any]) -> Ints:
+    return np.where(history.partner[outcomes] == NONE, outcomes, history.partner[outcomes]).astype(np.int64)
+
+
 def deliveries(analysis: Analysis, consumers: Consumers, is_wanted: Bools) -> Iterator[Delivery]:
-    """Yield the deliveries of some events, in the order of the history. Records without an offset are left out."""
+    """The deliveries of some events, in the order of the history. Records without an offset are left out."""
     history = analysis.history
     is_outcome = analysis.outcome != EventType.INVOKE
     rows = np.flatnonzero((history.kind == Kind.RECORD) & (is_wanted & is_outcome)[history.event])
     first = np.flatnonzero(is_group_start(history.event[rows], history.key[rows]))
-    offsets = history.offset[rows]
-    bounds = [*first.tolist(), len(rows)]
-    for row, low, high in zip(rows[first].tolist(), bounds, bounds[1:], strict=False):
-        event = int(history.event[row])
-        polled = offsets[low:high]
-        yield Delivery(
-            consumers.at(event),
-            key=int(history.key[row]),
-            begin=int(history.partner[event]),
-            end=event,
-            offsets=polled[polled != NIL],
-            is_ok=bool(analysis.outcome[event] == EventType.OK),
-        )
+    events = history.event[rows[first]]
+    is_known = history.offset[rows] != NIL
+    offsets = history.offset[rows[is_known]].data  # a view whose elements are plain integers
+    bounds = np.append(0, np.cumsum(is_known))[np.append(first, len(rows))].tolist()
+    columns = history.key[rows[first]].tolist(), history.partner[events].tolist(), events.tolist()
+    polled = (offsets[low:high] for low, high in pairwise(bounds))
+    is_ok = (analysis.outcome[events] == EventType.OK).tolist()
+    return map(Delivery, consumers.at_each(events), *columns, polled, is_ok)
 
 
 def polls(analysis: Analysis, consumers: Consumers, is_wanted: Bools) -> dict[Consumer, Polls]:
@@ -164,13 +172,14 @@ def polls(analysis: Analysis, consumers: Consumers, is_wanted: Bools) -> dict[Co
     is_ok = analysis.outcome == EventType.OK
     is_unknown = events_of(history, "txn") & ~is_ok
     ends_of = dict[Consumer, list[int]]()
-    for end in np.unique(outcomes[is_wanted[outcomes]]).tolist():
-        ends_of.setdefault(consumers.at(end), []).append(end)
+    wanted = outcomes[is_wanted[outcomes] & is_group_start(outcomes)]
+    for consumer, end in zip(consumers.at_each(wanted), wanted.tolist(), strict=True):
+        ends_of.setdefault(consumer, []).append(end)
     result = {}
     for consumer, ends in ends_of.items():
         events = np.array(ends)
         last_events = (int(events[is_kind[events]].max(initial=NONE)) for is_kind in (has_records, is_unknown, is_ok))
-        result[consumer] = Polls([begin_of(history, end) for end in ends], ends, *last_events)
+        result[consumer] = Polls(begins_of(history, events).tolist(), ends, *last_events)
     return result
 
 
@@ -185,31 +194,28 @@ def offset_operations(analysis: Analysis, consumers: Consumers) -> Iterator[Offs
     """Yield the commits, and then the fetches."""
     history = analysis.history
     for kind in (Kind.COMMIT, Kind.FETCH):
-        rows, owner = rows_at_outcomes(history, [kind])
-        outcome = analysis.outcome[owner]
-        may_have_happened = (outcome == EventType.OK) | ((outcome == EventType.INFO) & (kind == Kind.COMMIT))
-        reader_of_event = first_readers(analysis) if kind == Kind.COMMIT and len(rows) else np.empty(0, np.int64)
-        for row, event in zip(rows[may_have_happened].tolist(), owner[may_have_happened].tolist(), strict=True):
-            begin = begin_of(history, event)
-            is_ok = bool(analysis.outcome[event] == EventType.OK)
-            offset = int(history.offset[row])
-            end = event if is_ok else None
-            if not is_ok and reader_of_event[event] != NONE:
-                end = max(begin, int(reader_of_event[event]))
-            yield OffsetOperation(
-                consumers.at(event),
-                group=string_field(history, event, "group"),
-                member=string_field(history, event, "member"),
-                generation=int_field(history, event, "generation"),
-                key=int(history.key[row]),
-                offset=NOWHERE if offset == NIL else offset,
-                event=event,
-                begin=begin,
-                end=end,
-                commits=kind == Kind.COMMIT,
-                is_ok=is_ok,
-                is_reported=kind == Kind.COMMIT and begin == event and history.type[event] != EventType.INVOKE,
-            )
+        commits = kind == Kind.COMMIT
+        rows, events = rows_at_outcomes(history, [kind])
+        outcome = analysis.outcome[events]
+        may_have_happened = (outcome == EventType.OK) | ((outcome == EventType.INFO) & commits)
+        rows, events = rows[may_have_happened], events[may_have_happened]
+        is_ok = analysis.outcome[events] == EventType.OK
+        begins = begins_of(history, events)
+        ends = np.where(is_ok, events, NONE if is_ok.all() else first_readers(analysis)[events])
+        fields = operation_fields(history, events)
+        yield from map(
+            OffsetOperation,
+            consumers.at_each(events),
+            *([one.get(name) for one in fields] for name in ("group", "member", "generation")),
+            history.key[rows].tolist(),
+            np.where(history.offset[rows] == NIL, NOWHERE, history.offset[rows]).tolist(),
+            events.tolist(),
+            begins.tolist(),
+            [None if end == NONE else end for end in np.where(ends == NONE, NONE, np.maximum(begins, ends)).tolist()],
+            repeat(commits),
+            is_ok.tolist(),
+            ((begins == events) & (history.type[events] != EventType.INVOKE) & commits).tolist(),
+        )
 
 
 def first_readers(analysis: Analysis) -> Ints:

@@ -33,7 +33,7 @@ def unexplained_offsets(models: Sequence[GroupModel]) -> Iterator[NotExamined]:
     if not models:
         return
     settings = models[0].analysis.fates.settings
-    signs = []
+    signs: list[tuple[str, Iterator[str]]] = []
     if SEEKS not in settings.missing:
         signs.append((SEEKS, (sign for model in models for sign in chain(early_commits(model), low_commits(model)))))
     if not settings.partial and COMMITS not in settings.missing:

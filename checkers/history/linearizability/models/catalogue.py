@@ -6,7 +6,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from logproof.checkers.history.events.event_fields import field_of
+import numpy as np
+
+from logproof.checkers.history.events.event_fields import operation_fields
 from logproof.checkers.history.events.history import INTERNED, NIL, History, Json, Kind
 from logproof.checkers.history.linearizability.calls import Calls, calls_of
 from logproof.checkers.history.linearizability.fifo_order import Discipline
@@ -63,11 +65,12 @@ def offset_calls(history: History, kinds: tuple[Kind, ...]) -> Calls:
     calls = calls_of(history, kinds)
     groups: dict[object, int] = {}
     keys_per_group = len(history.keys.names) + 1  # a call may also have no key, which is NONE (-1)
-    for position, event in enumerate(calls.event.tolist()):
-        generation = field_of(history, event, "generation")
-        calls.value[position] = generation if type(generation) is int and calls.kind[position] == Kind.COMMIT else NIL
-        group = groups.setdefault(repr(field_of(history, event, "group")), len(groups))
-        calls.object[position] = group * keys_per_group + calls.key[position]
+    fields = operation_fields(history, calls.event)
+    generations = (one.get("generation") for one in fields)
+    calls.value[:] = [generation if type(generation) is int else NIL for generation in generations]
+    calls.value[calls.kind != Kind.COMMIT] = NIL
+    group = np.array([groups.setdefault(one.get("group"), len(groups)) for one in fields], np.int64)
+    calls.object[:] = group * keys_per_group + calls.key
     return calls
 
 

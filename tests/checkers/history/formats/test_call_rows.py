@@ -84,6 +84,56 @@ def test_the_outcome_of_a_write_decides_what_may_be_read(write, verdicts, tmp_pa
     assert tuple(check([write, read], tmp_path, initial=0).verdict for read in reads) == verdicts
 
 
+@pytest.mark.parametrize(
+    ("earlier", "fields", "option"),
+    [
+        ({"exit_code": 0}, {"exit_code": 255}, "exit_code=255"),
+        ({"rc": 0}, {"rc": 200}, "rc=200"),
+        ({"http_status": 200}, {"http_status": 0}, "http_status=0"),
+        ({"code": 200}, {"code": 0}, "code=0"),
+        ({"http_status": 200}, {"http_status": 202}, "http_status=202"),
+        ({"success": True}, {"success": None}, "success="),
+        ({"acked": "yes"}, {}, "acked="),
+        ({"status": "ok"}, {"status": None}, "status="),
+        ({"status": "ok"}, {"status": 503}, "status=503"),
+        ({"success": True}, {"success": False, "responseCode": 504}, "responseCode=504"),
+        ({"success": True}, {"success": False, "exit_code": 124}, "exit_code=124"),
+        ({"status": "ok"}, {"status": "failed", "error": "timeout"}, "error=timeout"),
+    ],
+)
+def test_an_outcome_that_is_not_plain_needs_the_option_that_maps_it(earlier, fields, option, tmp_path):
+    writes = [row(0, "write", 0, 1, 2, **earlier), WRITE | fields]
+    files = [[*writes, row(1, "read", None, 30, 40, result=value, **earlier)] for value in (0, 1)]
+    with pytest.raises(UserError, match=f"line 2: .* --outcome {option}:info"):
+        check(files[0], tmp_path)
+    verdicts = {
+        kind: [check(rows, tmp_path, outcome=f"{option}:{kind}").verdict for rows in files]
+        for kind in ("ok", "fail", "info")
+    }
+    assert verdicts == {"ok": ["violated", "holds"], "fail": ["holds", "violated"], "info": ["holds", "holds"]}
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        [WRITE | {"acked": True}, row(1, "read", 1, 30, 40)],
+        [WRITE, row(0, "cas", [1, 2], 21, 22, swapped=True), row(1, "read", 2, 30, 40)],
+        [WRITE, row(0, "write", 2, 21, 22, success=False), row(1, "read", 1, 30, 40)],
+        [WRITE | {"code": 201}, row(0, "write", 2, 21, 22, success=False, code=409), row(1, "read", 1, 30, 40)],
+        [WRITE | {"ok": True}, row(0, "write", 2, 21, 22, error="timeout"), row(1, "read", 2, 30, 40)],
+    ],
+    ids=["only writes say it", "only a cas does", "only failures do", "a refusal", "an error"],
+)
+def test_a_plain_outcome_needs_no_option(rows, tmp_path):
+    assert check(rows, tmp_path).verdict == "holds"
+
+
+@pytest.mark.parametrize("texts", [["success"], ["=1:ok"], ["code=1:maybe"], ["code=1:ok", "Code=1:fail"]])
+def test_a_wrong_mapping_of_outcomes_is_refused(texts, tmp_path):
+    with pytest.raises(UserError, match=f"--outcome {texts[-1]}: "):
+        check([WRITE], tmp_path, outcome=texts)
+
+
 def is_linearizable(rows):
     def is_legal(order):
         value = 0

@@ -14,12 +14,16 @@ from tests.checkers.history.anomalies.groups.runs import FAULTS, HABITS, Step, g
 STALLS = ("partition_stalls", "member_stalls", "partition_never_served")
 
 
-def legal_explanation(planted, form):  # noqa: PLR0911 - one for each explanation
+def legal_explanation(planted, form):  # noqa: C901, PLR0911 - one for each explanation
     """The legal run that has the very same recording, if there is one."""
     has_order = form.has_one_file and not form.is_tool
     has_observer = form.listener == "observer" and not form.is_tool
     if planted == "owner_goes_back" and not form.is_declared and has_observer:
         return "a rebalance that the observer has missed"
+    if planted in STALLS and not form.is_declared and has_observer and form.pauses == "revoked":
+        return "the member has kept the partition, and so its pause"
+    if planted == "next_owner_starts_over" and form.commits == "unrecorded" and not (has_order or form.is_tool):
+        return "the former owner has never committed"
     may_start_anywhere = form.is_partial and not form.is_declared
     if planted == "next_owner_starts_over" and may_start_anywhere:
         return "--partial lets a member start anywhere"
