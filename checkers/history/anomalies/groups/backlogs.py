@@ -113,7 +113,7 @@ def lags_of(model: GroupModel, group: str | None) -> Iterator[Backlog]:
     transactional = set(history.key[(history.kind == Kind.SEND) & events_of(history, "txn")[history.event]].tolist())
     for key, log in enumerate(model.analysis.log_of_key.tolist()):
         answers = ends.where(ends.log == log)
-        if not len(answers) or key in transactional or fates.removal.logs[log]:
+        if not len(answers) or key in transactional or model.may_lose_messages(key):
             continue
         position = int(answers.offset[0] if passed[log] == NIL else passed[log] + 1)
         places = answers.place[answers.offset > position + 1]

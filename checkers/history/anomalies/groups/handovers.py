@@ -33,7 +33,8 @@ def unexplained_handovers(models: Sequence[GroupModel]) -> Iterator[str]:
         legacies = [legacy for model in models for legacy in legacies_in(model, group, name)]
         if group is None or not legacies or any(map(may_have_unreported_commit, works)):
             continue
-        deliveries = [delivery for work in works for delivery in work.deliveries]
+        may_jump = works[0].model.may_lose_messages(works[0].tenure.key)
+        deliveries = [] if may_jump else [delivery for work in works for delivery in work.deliveries]
         first_offset = min(work.first_offset for work in works)
         for work in works:
             positions = [*own_positions(work), *offsets_left_to(work, legacies, first_offset)]

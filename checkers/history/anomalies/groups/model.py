@@ -207,6 +207,10 @@ class GroupModel:
         """The latest time up to each event."""
         return np.maximum.accumulate(self.history.time)
 
+    def may_lose_messages(self, key: int) -> bool:
+        """Whether retention or compaction removes messages of a key, so that a position may jump past any of them."""
+        return bool(self.analysis.fates.removal.logs[self.analysis.log_of_key[key]])
+
     def seconds_between(self, first: int, last: int) -> int | None:
         """How long the history lasts from an event to the latest time up to another, or None if it has no times."""
         time = self.history.time

@@ -205,7 +205,7 @@ class Stall:
         waits = [self._wait_of(reader, since) for reader, since in readers.items()]
         if (self._group, key) in model.tenures_by_partition or not waits or REBALANCES in model.settings.missing:
             return []
-        is_silent = all(wait.is_long_silence and self._is_lasting(wait) for wait in waits)
+        is_silent = all(wait.is_long_silence and wait.is_long for wait in waits)
         return [self._doubt(max((wait.polls for wait in waits), key=len), excuse)] if is_silent else []
 
     def _doubt(self, polls: list[int], excuse: str) -> Case:

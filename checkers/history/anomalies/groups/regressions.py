@@ -62,8 +62,9 @@ class StoredOffset:
             if higher is not None and is_fall and operation.is_ok:
                 self.falls.append((higher, operation))
             may_be_late = operation in overtaken or operation.end is None
-            # A commit that goes back and times out may be that of an expelled member, and then must be refused.
-            if (higher is not None or may_be_late) and (operation.is_ok or not is_fall):
+            # If a member's commit goes back and times out, it must be refused. Anybody else's may be a reset.
+            is_refused = is_fall and not operation.is_ok and model.senders.is_member(operation)
+            if (higher is not None or may_be_late) and not is_refused:
                 self._lowering.append(operation)
 
     @cached_property

@@ -72,6 +72,11 @@ class Senders:
         consumer = self.consumer(commit)
         return self._model.observed_members.get(consumer, consumer)
 
+    def is_member(self, commit: OffsetOperation) -> bool:
+        """Whether its sender names itself a member, polls or has a listener."""
+        consumer = self.consumer(commit)
+        return bool(commit.member) or consumer in self._model.polls or consumer in self._model.tenures.reports
+
     def with_begins(self, operations: Iterable[OffsetOperation]) -> list[OffsetOperation]:
         """The operations, in which each reported commit begins at the last event that must have preceded it."""
         previous: dict[tuple[Consumer, int], OffsetOperation] = {}

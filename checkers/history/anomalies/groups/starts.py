@@ -28,6 +28,8 @@ class Start(NamedTuple):
     own_previous: Delivery | None
     highest_before: int
     """The highest offset that the group had received."""
+    may_jump: bool
+    """Whether the messages at a position may have been removed."""
 
     @property
     def delivery(self) -> Delivery:
@@ -42,7 +44,7 @@ class Start(NamedTuple):
         return self.deliveries[self.number - 1] is self.own_previous
 
     def begins_at(self, position: int) -> bool:
-        return leads_to(position, self.offset, self.deliveries)
+        return position <= self.offset if self.may_jump else leads_to(position, self.offset, self.deliveries)
 
     def follows_seek(self, model: GroupModel) -> bool:
         """Whether it begins where a seek has put the member, since its last poll and since others have had the key."""
@@ -52,7 +54,9 @@ class Start(NamedTuple):
         if self.has_listener and not self.follows_own_delivery and former is not None and former.end is not None:
             since = max(since, former.end.event)
         seeks = model.seeks_between(self.delivery.consumer, self.delivery.key, since, self.delivery.end)
-        return any(seek.offset is None or self.begins_at(seek.offset) for seek in seeks)
+        targets = (seek.offset for seek in seeks)
+        # A position beyond the end of the log is reset.
+        return any(target is None or target > self.highest_before + 1 or self.begins_at(target) for target in targets)
 
     def commit_beyond(self, model: GroupModel) -> OffsetOperation | None:
         """A commit or a fetch from which it goes back."""
@@ -95,7 +99,8 @@ def find_starts(analysis: Analysis) -> list[Start]:
     """
     model = model_of(analysis)
     starts = []
-    for (group, _), of_partition in model.deliveries_by_partition.items():
+    for (group, key), of_partition in model.deliveries_by_partition.items():
+        may_jump = model.may_lose_messages(key)
         deliveries = [delivery for delivery in of_partition if delivery.is_ok and group is not None]
         previous: dict[Consumer, Delivery] = {}
         highest = [*accumulate((delivery.offsets[-1] for delivery in deliveries), max)]
@@ -107,7 +112,7 @@ def find_starts(analysis: Analysis) -> list[Start]:
             tenure = model.tenures.last(delivery.consumer, delivery.key, delivery.end)
             after = look_up(model, delivery, own, tenure)
             if number and after is not None:
-                starts.append(Start(deliveries, number, after, tenure is not None, own, highest[number - 1]))
+                starts.append(Start(deliveries, number, after, tenure is not None, own, highest[number - 1], may_jump))
     return starts
 
 

@@ -103,7 +103,7 @@ def early_commits(model: GroupModel) -> Iterator[str]:
     for commit in model.commits:
         consumer = model.senders.consumer(commit)
         position = model.senders.farthest_position(consumer, commit.key, commit.event)
-        if position is None or commit.offset <= position:
+        if position is None or commit.offset <= position or model.may_lose_messages(commit.key):
             continue
         deliveries = model.deliveries_by_partition[consumer.group, commit.key]
         count = bisect_right(deliveries, commit.event, key=attrgetter("end"))

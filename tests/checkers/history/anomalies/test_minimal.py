@@ -435,7 +435,7 @@ MORE: dict[str, tuple[str, list[Event], list[dict[str, Any]]]] = {
         ],
         [],
     ),
-    "a fetch shows that an unfinished commit has gone back": (
+    "a commit that began meanwhile may be in force": (
         "committed_offset_regression",
         [
             *whole(0, "commit", {"x": 5}, group="g"),
@@ -443,7 +443,7 @@ MORE: dict[str, tuple[str, list[Event], list[dict[str, Any]]]] = {
             (0, "invoke", "commit", {"x": 3}, {"group": "g"}),
             (1, "ok", "fetch", {"x": 3}, {"group": "g"}),
         ],
-        [{"type": "fetch", "group": "g", "key": "x", "offsets": [5, 3], "delta": -2, "operations": [1, 4]}],
+        [],
     ),
     "a key has another owner in another generation": (
         "two_owners",

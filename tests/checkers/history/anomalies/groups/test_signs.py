@@ -114,6 +114,24 @@ CASES = {
         READ + commit("a", 1, 1, "info") + commit("a", 1, 3) + commit("a", 1, 2),
         "violated",
     ),
+    "an expelled member's commit goes back": (
+        READ + commit("a", 1, 3) + commit("c", 1, 1, "info") + fetch(1),
+        "violated",
+    ),
+    "a reset from outside has timed out": (
+        READ + commit("a", 1, 3) + call("admin", "commit", {"t-0": 0}, None, "info", group="g") + fetch(0),
+        "holds",
+    ),
+    "retention has moved the next owner": (
+        READ
+        + sends(3)
+        + commit("a", 1, 1)
+        + revoked("a", 1)
+        + call("admin", "delete_records", {"t-0": 3})
+        + assigned("b", 2)
+        + poll("b", 3),
+        "holds",
+    ),
     "it arrives late": (READ + commit("a", 1, 1, "info") + commit("a", 1, 3) + fetch(1), "holds"),
     "two commits overtake each other": (
         READ + commit("a/2", 1, 2)[:1] + commit("a", 1, 3) + commit("a/2", 1, 2)[1:] + fetch(2),
