@@ -7,7 +7,8 @@ the checks of its transactions and of linearizability, with what the other files
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from copy import deepcopy
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -19,17 +20,18 @@ from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Log, Status, digest, text_of
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
-from logproof.checkers.history.anomalies.allowed import allowed_in
+from logproof.checkers.history.anomalies.allowed import allowed_in, doubts_in
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.anomalies.groups.across_files import analyse_member, check_across_files
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.completeness import REBALANCES, declared_kinds
-from logproof.checkers.history.events.history import NONE, History, Json, Kind
-from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
+from logproof.checkers.history.events.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.events.outcomes import outcomes, rows_at_outcomes
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
 )
+from logproof.checkers.history.formats.skipped_lines import unread_field
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.logs.listeners import with_own_listeners
@@ -38,8 +40,15 @@ from logproof.checkers.history.logs.restarts import restarts
 from logproof.checkers.history.logs.settings import Isolation, Settings, isolation_of, subscribes
 from logproof.checkers.history.logs.subscriptions import PROCESSED, choices_of_partitions, events_of
 from logproof.checkers.history.logs.topics import topic_of
-from logproof.checkers.history.models.model_choice import LOG, NO_MODEL, OFFSETS, applicable_models
-from logproof.checkers.history.reading.both_orders import Checked, check_in_order
+from logproof.checkers.history.models.model_choice import (
+    LOG,
+    NO_MODEL,
+    OFFSETS,
+    SILENT_MODEL,
+    UNDECIDED_MODEL,
+    applicable_models,
+)
+from logproof.checkers.history.reading.both_readings import Checked, check_readings, in_chosen_order, other_readings
 from logproof.checkers.history.reading.own_events import without_own_events
 from logproof.checkers.history.reading.recordings import Recordings
 from logproof.checkers.history.reading.related_files import (
@@ -96,8 +105,6 @@ class Request:
     partial: bool | None = None
     isolation: Isolation | None = None
     order_by: OrderBy | None = None
-    rule: FailureRule = field(default_factory=FailureRule)
-    """Options are suggested if they would change the verdict under this rule."""
 
 
 def check_recordings(recordings: Recordings | History, request: Request) -> tuple[History | None, CheckResult]:
@@ -171,15 +178,20 @@ def _check_as_read(
     histories: Mapping[int, History], builder: LedgerBuilder, request: Request
 ) -> tuple[History | None, CheckResult]:
     """Check a family of files, and add what the files have that the check has not used: fields, and times."""
-    unread = [field for history in histories.values() for field in unread_fields(history, request.options.model)]
-    can_repeat = not (builder.clients or builder.log_ends)  # the files of tools are read only once
-    names = [source.name for source in builder.sources]
+    options = request.options
+    unread = {history.source: unread_fields(history, options.model) for history in histories.values()}
+    in_doubt = {name for names in unread.values() for name in names} - {*options.ignored}
+    if in_doubt and not any({LOG, OFFSETS} & {*applicable_models(history)} for history in histories.values()):
+        in_doubt = set()  # the fields of the format are about logs
+    histories = in_chosen_order(histories, request.order_by)
+    readings = list(other_readings(histories, request.order_by, in_doubt))
 
-    def check(ordered: Mapping[int, History], *, is_first: bool) -> Checked:
-        return _check_family(ordered, builder if is_first else LedgerBuilder(names), request)
+    def check(read: Mapping[int, History]) -> Checked:
+        return _check_family(read, deepcopy(builder) if readings else builder, request)  # a check fills its builder
 
-    history, result = check_in_order(histories, check, request.order_by, request.rule, can_repeat=can_repeat)
-    return history, replace(result, not_examined=(*result.not_examined, *unread))
+    history, result = check_readings(histories, readings, check)
+    fields = (unread_field(name, source) for source, names in unread.items() for name in names)
+    return history, replace(result, not_examined=(*result.not_examined, *fields))
 
 
 def _check_family(
@@ -192,13 +204,14 @@ def _check_family(
         request.options.settings,
         subscribed=any(map(subscribes, histories.values())),
         partial=has_tools if request.partial is None else request.partial,
+        is_partial_by_default=has_tools and request.partial is None,
         isolation=request.isolation or ("read_uncommitted" if levels == {"read_uncommitted"} else "read_committed"),
     )
     if len(histories) == 1 and not has_tools and not settings.recreated:
         (history,) = histories.values()
         options = request.options
         return history, _check_and_suggest(
-            lambda variant: check_history(history, replace(options, settings=variant)), settings, request.rule
+            lambda variant: check_history(history, replace(options, settings=variant)), settings
         )
     _require_logs(histories.values(), request.options)
     recreated = [topic for history in histories.values() for topic in restarts(history)]
@@ -220,9 +233,9 @@ def _check_family(
             for (file, history), part in zip(histories.items(), parts, strict=True)
             if part.analysis is None and events_of(history, PROCESSED).any()
         ]
-        return _check_ledger(part_order, parts, members, workers)
+        return replace(_check_ledger(part_order, parts, members, workers), rule=request.options.rule)
 
-    return None, _check_and_suggest(check, settings, request.rule)
+    return None, _check_and_suggest(check, settings)
 
 
 def _add_histories(
@@ -243,10 +256,10 @@ def _add_histories(
         builder.add_ledger(number, ledger, digest_of)
 
 
-def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:
+def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Settings) -> CheckResult:
     """The result, with the options under which it would not be violated."""
     result = check(settings)
-    findings = {finding.name for finding in apply_failure_rule(result, rule).failures}
+    findings = {finding.name for finding in result.assessment.failures}
     if not findings or not findings <= TOLERABLE or result.account is None or result.level is not None:
         return result
     if any(
@@ -263,7 +276,7 @@ def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Setti
         variant = replace(
             settings, partial=settings.partial or "--partial" in words, compacted=(*settings.compacted, *more_compacted)
         )
-        return bool(words) and apply_failure_rule(check(variant), rule).verdict != "violated"
+        return bool(words) and check(variant).verdict != "violated"
 
     options = [words for words in (partial, compacted) if removes_violation(words)]
     if not options and partial and compacted and removes_violation(partial + compacted):
@@ -288,7 +301,16 @@ def _other_files(order: Order, file: int, histories: Mapping[int, History]) -> O
     commit = np.any(ledger.commits.place >> LINE_BITS != file) or any(
         np.any(history.kind == Kind.COMMIT) for number, history in histories.items() if number != file
     )
-    return OtherFiles(order, file, frozenset(ledger.logs[log].topic for log in logs.tolist()), bool(commit))
+    late = (commit for number, history in histories.items() if number != file for commit in _late_commits(history))
+    topics = frozenset(ledger.logs[log].topic for log in logs.tolist())
+    return OtherFiles(order, file, topics, bool(commit), dict(sorted(late, reverse=True)))  # the lowest one stays
+
+
+def _late_commits(history: History) -> Iterator[tuple[str, int]]:
+    """Yield the partition and the offset of each commit whose outcome is unknown."""
+    rows, events = rows_at_outcomes(history, [Kind.COMMIT])
+    for row in rows[outcomes(history)[events] == EventType.INFO].tolist():
+        yield str(history.decode_key(int(history.key[row]))), int(history.offset[row])
 
 
 def _settings_of_part(history: History, settings: Settings, request: Request) -> Settings:
@@ -297,7 +319,7 @@ def _settings_of_part(history: History, settings: Settings, request: Request) ->
         settings,
         subscribed=subscribes(history) or (settings.subscribed and not len(choices_of_partitions(history))),
         isolation=request.isolation or isolation_of(history),
-        complete=settings.complete | declared_kinds(history),
+        complete=settings.complete | declared_kinds(history) - settings.missing,
     )
 
 
@@ -313,8 +335,7 @@ def _check_part(history: History, request: Request, others: OtherFiles) -> Check
         kind=np.where(is_dropped, np.int8(Kind.POLL), history.kind),
         key=np.where(is_dropped, np.int32(NONE), history.key),
     )
-    has_others = any(model not in (LOG, OFFSETS) for model in applicable_models(history))
-    return check_history(rest, replace(request.options, model=LOG if has_others else None, settings=settings), others)
+    return check_history(rest, replace(request.options, model=None, settings=settings), others)
 
 
 def _analyse_worker(history: History, request: Request, others: OtherFiles) -> Analysis:
@@ -355,7 +376,7 @@ def _check_ledger(
         account=replace(account, notes=(*account.notes, *notes)),
         has_one_order=False,
         examined=_examined(ledger, account),
-        not_examined=(*_not_examined(ledger, parts), *groups.not_examined),
+        not_examined=(*_not_examined(ledger, parts), *groups.not_examined, *doubts_in(order, account.anomalies)),
         parts=tuple(analyses),
         members=tuple(members),
         fates=order.fates,
@@ -386,15 +407,13 @@ def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExam
         omission
         for part in parts
         for omission in part.not_examined
-        if not omission.what.startswith(("the model ", "the operations of the history"))
+        if not omission.what.startswith((SILENT_MODEL, "the operations of the history"))
     ]
     if not is_read:
         why = "No file has a message that was read, so the files don't show what became of any."
         omissions.append(NotExamined("what became of the messages", why))
     omissions += (
-        NotExamined(
-            f"the linearizability of the model {linearizability.model}", linearizability.reason or "it is not decided"
-        )
+        NotExamined(UNDECIDED_MODEL + linearizability.model, linearizability.reason or "it is not decided")
         for part in parts
         for linearizability in part.linearizabilities
         if linearizability.verdict == "unknown" and linearizability.model != NO_MODEL

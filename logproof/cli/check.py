@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from argparse import ArgumentParser, BooleanOptionalAction, Namespace, _ArgumentGroup
-from dataclasses import replace
 from pathlib import Path
 from typing import cast
 
@@ -15,16 +14,15 @@ from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import LEVELS
-from logproof.checkers.history.events.completeness import EVENT_KINDS
+from logproof.checkers.history.events.completeness import EVENT_KINDS, MISSING_KINDS
 from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.findings.failure_rule import (
     OTHER_FINDINGS,
     Assessment,
     FailureRule,
-    apply_failure_rule,
-    parse_failure_rule,
 )
 from logproof.checkers.history.findings.losses import Losses
+from logproof.checkers.history.formats.call_outcome import parse_outcomes
 from logproof.checkers.history.linearizability.check import STEPS_MAX
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, resolve_model
@@ -77,7 +75,9 @@ def add(parser: ArgumentParser) -> None:
     )
     text = "the initial value of registers, counters, sets or keys, as JSON or plain text"
     group.add_argument("--initial", type=parse_value, metavar="VALUE", help=text)
-    add_list(group, "--ignore", "FUNCTION", "ignore operations of this function, which must not affect others")
+    add_list(group, "--ignore", "NAME", "ignore this field, or the operations of this function, which affect no others")
+    text = "what a value says about its call, in a history with a row for each call: ok, fail or info"
+    add_list(group, "--outcome", "FIELD=VALUE:TYPE", text)
     text = "what gives the order of the events (both are tried if they differ)"
     group.add_argument("--order-by", choices=ORDERS, help=text)
     add_log_arguments(parser.add_argument_group("options for recordings of logs"))
@@ -100,6 +100,7 @@ def add_log_arguments(group: _ArgumentGroup) -> None:
     add_flag(group, "--ends-early", "allow unseen messages, because the consumers may not have polled everything")
     text = f"the files have every event of these kinds, with commas: {', '.join(EVENT_KINDS)}"
     add_list(group, "--complete", "KINDS", text)
+    add_list(group, "--missing", "KINDS", f"the files lack some events of these kinds: {', '.join(MISSING_KINDS)}")
     text = "the consumers' isolation level (default: as recorded, else read_committed for a history)"
     add("--isolation", choices=("read_committed", "read_uncommitted"), help=text)
     add_list(group, "--compacted", "TOPIC", "this topic is compacted")
@@ -120,6 +121,7 @@ def values(_subcommand: str) -> Values:
     return {
         "--model": {"": " ".join(MODELS)},
         "--complete": {"": " ".join(EVENT_KINDS)},
+        "--missing": {"": " ".join(MISSING_KINDS)},
         "--spec": {"": " ".join(NAMES)},
         "--fail-on": {"": " ".join((*SEVERITIES, *SEVERITY_OF, *OTHER_FINDINGS))},
     }
@@ -162,26 +164,22 @@ def run(arguments: Namespace) -> int:
     refuse_trace_options(arguments)
     if arguments.max_steps is None:
         arguments.max_steps = STEPS_MAX
-    rule = parse_failure_rule(",".join(arguments.fail_on)) if arguments.fail_on else FailureRule()
-    if "inconsistent" in rule.names and arguments.level is None:
-        raise UserError("--fail-on inconsistent needs --level, which says what to check")
     options = CheckOptions(
         model=requested_model(arguments),
         settings=Settings(ww_deps=arguments.ww_deps),
         level=arguments.level,
         steps_max=arguments.max_steps,
-        ignored=tuple(arguments.ignore),
         initial=arguments.initial,
         cores_max=CORES_MAX if arguments.verbose or arguments.html else 1,
     )
     log = cast("LogOptions", {name: getattr(arguments, name) for name in LogOptions.__annotations__})
 
+    request = request_of(options, log)
     with read_progress() as progress:
         recordings = Recordings(arguments.file, read_options(arguments, progress))
-        request = replace(request_of(options, log), rule=rule)
         history, result = check_recordings(recordings, request)
 
-    assessment = apply_failure_rule(result, rule)
+    assessment = result.assessment
     losses = losses_in(result)
     output = Report(
         verdict=assessment.verdict,
@@ -201,6 +199,7 @@ def read_options(arguments: Namespace, progress: Progress) -> ReadOptions:
         partitions={file: parse_partition(text) for file, text in by_file(arguments.partition, "--partition").items()},
         groups=by_file(arguments.group, "--group"),
         sent=[*map(Path, arguments.sent)],
+        outcomes=parse_outcomes(arguments.outcome),
         progress=progress,
     )
 

@@ -109,7 +109,7 @@ def commit_beyond_end(model: GroupModel) -> Iterator[Case | NotExamined]:
                 evidence: Evidence = {"end_offset": answer.offset, "operations": operations}
                 if has_all_sends or answer.begin > commit.event:
                     yield Case(describe_commit(model, commit) | evidence)
-                elif not model.analysis.is_foreign_key[key]:
+                elif not model.settings.partial:
                     yield NotExamined("commit_beyond_end", UNRECORDED_SEND, UNLESS_NAMED)
 
 
@@ -181,7 +181,7 @@ def commits_beyond_end_across_files(models: Sequence[GroupModel], fates: Fates) 
     highest = np.full(len(fates.ledger.logs), NIL)
     np.maximum.at(highest, fates.messages.log[fates.messages.is_known], fates.messages.offset[fates.messages.is_known])
     for model in models:
-        for commit in model.commits:
+        for commit in commits_and_their_traces(model):
             end = ends.get(str(model.analysis.key(commit.key)), NIL)
             if 0 <= highest[model.analysis.log_of_key[commit.key]] < end < commit.offset:
                 evidence: Evidence = {"end_offset": end, "operations": [model.place(commit.event)]}

@@ -14,12 +14,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable
 from functools import cached_property
+from operator import attrgetter
 from typing import NamedTuple, TypeVar
 
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups import steps
+from logproof.checkers.history.anomalies.groups.senders import Senders
 from logproof.checkers.history.anomalies.groups.steps import (
     Choice,
     Consumer,
@@ -31,9 +33,9 @@ from logproof.checkers.history.anomalies.groups.steps import (
 )
 from logproof.checkers.history.anomalies.groups.tenures import Member, Tenure, Tenures
 from logproof.checkers.history.events.grouping import Bools, Evidence, Ints
-from logproof.checkers.history.events.history import NIL, NONE, Json
+from logproof.checkers.history.events.history import NIL, NONE, EventType, Json
 from logproof.checkers.history.faults import FaultPeriod, faults_of
-from logproof.checkers.history.logs.subscriptions import PauseEvent, pause_events
+from logproof.checkers.history.logs.subscriptions import PauseEvent, events_of, pause_events
 
 Item = TypeVar("Item")
 Label = TypeVar("Label", bound=Hashable)
@@ -47,12 +49,14 @@ class Case(NamedTuple):
     """Where a rule is broken. If what the history does not record may explain that, `excuse` says how.
 
     A case with an excuse is a note, and the history still holds. If `is_doubt`, the case is a clear sign of a fault
-    despite its excuse, such as a stall of minutes, and the verdict is at best unknown.
+    despite its excuse, such as a stall of minutes, and the verdict is at best unknown. If the excuse is an event that
+    nobody has recorded, `lacks` is its kind, and `--missing` with that kind ends the doubt.
     """
 
     evidence: Evidence
     excuse: str = ""
     is_doubt: bool = False
+    lacks: str = ""
 
 
 def grouped(items: Iterable[Item], label_of: Callable[[Item], Label]) -> dict[Label, list[Item]]:
@@ -87,8 +91,10 @@ class GroupModel:
         """The process that polls for each member: one that has its name, or has its name in the field `member`."""
         history = self.history
         named = {Member(consumer.group, str(self.process_name(consumer))): consumer for consumer in self.polls}
-        for event, fields in history.fields.items():
-            if isinstance(name := fields.get("member"), str) and (consumer := self.consumers.at(event)) in self.polls:
+        names = {event: fields["member"] for event, fields in history.fields.items() if "member" in fields}
+        pairs = [*zip(self.consumers.at_each(np.array([*names], np.int64)), map(str, names.values()), strict=True)]
+        for consumer, name in reversed(dict.fromkeys(reversed(pairs))):  # each once, at its last place
+            if consumer in self.polls:
                 named[Member(consumer.group, name)] = consumer
         return named
 
@@ -129,7 +135,13 @@ class GroupModel:
     def own_deliveries(self) -> dict[tuple[Consumer, int], list[Delivery]]:
         """The deliveries that have offsets, by consumer and key."""
         with_offsets = (delivery for delivery in self.deliveries if len(delivery.offsets))
-        return grouped(with_offsets, lambda delivery: (delivery.consumer, delivery.key))
+        return grouped(with_offsets, attrgetter("consumer", "key"))
+
+    @cached_property
+    def deliveries_by_partition(self) -> dict[GroupPartition, list[Delivery]]:
+        """The deliveries that have offsets."""
+        with_offsets = (delivery for delivery in self.deliveries if len(delivery.offsets))
+        return grouped(with_offsets, attrgetter("consumer.group", "key"))
 
     @cached_property
     def last_deliveries(self) -> dict[tuple[Consumer, int], int]:
@@ -153,8 +165,12 @@ class GroupModel:
     # ----------------------------------------------------------------------------------------------- what is committed
 
     @cached_property
+    def senders(self) -> Senders:
+        return Senders(self)
+
+    @cached_property
     def offset_operations(self) -> list[OffsetOperation]:
-        return list(steps.offset_operations(self.analysis, self.consumers))
+        return self.senders.with_begins(steps.offset_operations(self.analysis, self.consumers))
 
     @cached_property
     def commits(self) -> list[OffsetOperation]:
@@ -164,13 +180,21 @@ class GroupModel:
     @cached_property
     def offsets(self) -> dict[GroupPartition, list[OffsetOperation]]:
         """The commits and fetches of each partition of a group."""
-        return grouped(self.offset_operations, lambda operation: (operation.consumer.group, operation.key))
+        return grouped(self.offset_operations, attrgetter("consumer.group", "key"))
 
     # ----------------------------------------------------------------------------------------- what is around the group
 
     @cached_property
     def faults(self) -> tuple[FaultPeriod, ...]:
         return faults_of(self.history)
+
+    @cached_property
+    def failures(self) -> dict[Consumer, list[int]]:
+        """The events at which each consumer crashed or was fenced, or its commit or transaction did not succeed."""
+        history = self.history
+        has_failed = np.isin(self.analysis.outcome, (EventType.FAIL, EventType.INFO))
+        is_failure = events_of(history, "crash", "fenced") | (events_of(history, "commit", "txn") & has_failed)
+        return grouped(np.flatnonzero(is_failure).tolist(), self.senders.consumer_at)
 
     @cached_property
     def healed_at(self) -> int | None:
@@ -182,6 +206,10 @@ class GroupModel:
     def _clock(self) -> Ints:
         """The latest time up to each event."""
         return np.maximum.accumulate(self.history.time)
+
+    def may_lose_messages(self, key: int) -> bool:
+        """Whether retention or compaction removes messages of a key, so that a position may jump past any of them."""
+        return bool(self.analysis.fates.removal.logs[self.analysis.log_of_key[key]])
 
     def seconds_between(self, first: int, last: int) -> int | None:
         """How long the history lasts from an event to the latest time up to another, or None if it has no times."""
