@@ -37,7 +37,8 @@ def check_spec(instance: Instance, options: SearchOptions) -> Exploration:
             search, result = search_again(instance, options, result)
         result = with_liveness(search, result, chosen.liveness)
     result = replace(result, properties=chosen.names)
-    return replace(result, verdict=unfounded(instance, options, result) or result.verdict)
+    doubt = unfounded(instance, options, result)
+    return result if doubt is None else replace(result, verdict=doubt)
 
 
 def search_again(instance: Instance, options: SearchOptions, first: Exploration) -> tuple[Search, Exploration]:

@@ -130,11 +130,7 @@ class CrashingDisk:
                 f"no verdict: the check never looks at the files in {self.folder}, so it can't see a crash; let it "
                 "open them anew, as after a restart, and keep all files of the program there"
             )
-        if file := first_with_state(recorded.changed_outside, without_state):
-            raise UserError(
-                f"no verdict: the program changes {printable(file)}, which no crash reaches; keep all its files in "
-                f"{self.folder}, or name a file without state with outside=PATH"
-            )
+        self._refuse_state_outside(recorded, without_state)
         try:
             if during_recovery:
                 self._crash_again(recorded, repaired, checked, judge, media)
@@ -142,6 +138,13 @@ class CrashingDisk:
             error.add_note(SECOND_CRASH)
             raise
         return crashes
+
+    def _refuse_state_outside(self, recorded: RecordedProgram, without_state: list[Path]) -> None:
+        if file := first_with_state(recorded.changed_outside, without_state):
+            raise UserError(
+                f"no verdict: the program changes {printable(file)}, which no crash reaches; keep all its files in "
+                f"{self.folder}, or name a file without state with outside=PATH"
+            )
 
     def _try_crashes(
         self,

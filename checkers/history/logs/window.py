@@ -58,7 +58,8 @@ def _rows_of_automatic_commits(history: History) -> Iterator[int]:
     invoking -= {group for group, _, _ in reports}
     polls = FirstPolls(history)
     for row in fetches:
-        group, key, offset = label = label_of(row)
+        label = label_of(row)
+        group, key, offset = label
         if label in reports or (group not in invoking and polls.is_position(key, offset, int(history.event[row]))):
             yield row
 

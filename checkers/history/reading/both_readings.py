@@ -60,9 +60,9 @@ def other_readings(histories: Histories, order_by: OrderBy | None, unread: Colle
             with_times_as_order,
             ORDER,
             f"{place} is before that of an earlier line",
-            "in the order of the lines",
-            "in that of the times",
-            "If all processes share a clock, as in joined files, use --order-by times, and else --order-by lines",
+            as_written="in the order of the lines",
+            as_changed="in that of the times",
+            advice="If all processes share a clock, as in joined files, use --order-by times, and else --order-by lines",
             may_acquit=any(map(may_be_joined, histories.values())),
         )
     if meant := lookalike_fields(unread):
@@ -71,9 +71,9 @@ def other_readings(histories: Histories, order_by: OrderBy | None, unread: Colle
             lambda history: with_renamed_fields(history, meant),
             f"the meaning of {names}",
             f"the format has {', '.join(dict.fromkeys(meant.values()))}",
-            "as it is written",
-            "with " + " and ".join(f"{name} as {field}" for name, field in meant.items()),
-            f"Rename what is meant so, or use {' '.join(f'--ignore {name}' for name in meant)}",
+            as_written="as it is written",
+            as_changed="with " + " and ".join(f"{name} as {field}" for name, field in meant.items()),
+            advice=f"Rename what is meant so, or use {' '.join(f'--ignore {name}' for name in meant)}",
             may_acquit=True,
         )
 
@@ -106,7 +106,8 @@ def check_readings(
             verdicts = f"The verdict is {verdict} {reading.as_written}, and {other_verdict} {reading.as_changed}"
             omission = NotExamined(reading.what, f"{reading.reason}. {verdicts}. {reading.advice}")
             if result.verdict == "violated":
-                history, result = other_history, other
+                history = other_history
+                result = other
         result = replace(result, not_examined=(*result.not_examined, omission))
     return history, result
 

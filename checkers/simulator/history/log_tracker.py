@@ -193,8 +193,8 @@ class LogTracker(Observer):
         """From now on, the records before an offset may be gone."""
         if offset > self.expired[partition]:
             self.expired[partition] = offset
-            for listener in self.on_expiry:
-                listener(partition, offset)
+            for notify in self.on_expiry:
+                notify(partition, offset)
 
     def records(self, partition: int) -> list[ConsumedRecord]:
         """All records that were committed."""

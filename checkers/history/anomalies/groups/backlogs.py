@@ -120,7 +120,15 @@ def lags_of(model: GroupModel, group: str | None) -> Iterator[Backlog]:
         if len(places):
             own = (places[places >> LINE_BITS == file_of(model)] & LINE_MASK).tolist() or [NONE]
             size = int(answers.offset.max()) - position
-            yield Backlog(key, position, size, own[0], own[-1], bool(passed[log] != NIL), own[0] == NONE)
+            yield Backlog(
+                key,
+                position,
+                size,
+                own[0],
+                own[-1],
+                has_position=bool(passed[log] != NIL),
+                is_from_other_file=own[0] == NONE,
+            )
 
 
 def readable_at(model: GroupModel, key: int, acknowledgement: int) -> int:

@@ -58,7 +58,8 @@ class StoredOffset:
             higher = own_predecessors.get(operation) or self.higher_before(operation)
             is_fall = higher is not None and not self.follows_seek(operation, higher)
             if operation.is_reported and (seek := self._seeks.get(operation, last_seeks.get(operation.consumer))):
-                self._seeks[operation] = last_seeks[operation.consumer] = seek
+                self._seeks[operation] = seek
+                last_seeks[operation.consumer] = seek
             if higher is not None and is_fall and operation.is_ok:
                 self.falls.append((higher, operation))
             may_be_late = operation in overtaken or operation.end is None

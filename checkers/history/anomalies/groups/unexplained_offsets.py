@@ -122,7 +122,9 @@ def low_commits(model: GroupModel) -> Iterator[str]:
     if model.analysis.others is None or not model.tenures.all or REBALANCES in model.settings.missing:
         return
     for work in work_of(model):
-        for commit in work.commits if work.deliveries else ():
+        if not work.deliveries:
+            continue
+        for commit in work.commits:
             first = work.deliveries[0]
             if commit.offset < work.first_offset and commit.begin >= first.begin:
                 seeks = model.seeks_between(first.consumer, first.key, NONE, commit.event)
