@@ -62,7 +62,7 @@ def other_readings(histories: Histories, order_by: OrderBy | None, unread: Colle
             f"{place} is before that of an earlier line",
             as_written="in the order of the lines",
             as_changed="in that of the times",
-            advice="If all processes share a clock, as in joined files, use --order-by times, and else --order-by lines",
+            advice="If all processes share a clock, as in joined files, use --order-by times, or else --order-by lines",
             may_acquit=any(map(may_be_joined, histories.values())),
         )
     if meant := lookalike_fields(unread):
