@@ -9,6 +9,7 @@ read to the audit hooks. So a trap is removed before anybody can see it, also by
 
 from __future__ import annotations
 
+import atexit
 import gc
 import sys
 from collections.abc import Callable, Container
@@ -46,6 +47,7 @@ class FirstCalls:
             sys.monitoring.use_tool_id(MONITORING_TOOL, "logproof")
             sys.monitoring.register_callback(MONITORING_TOOL, sys.monitoring.events.PY_START, self._note_start)
             sys.monitoring.set_events(MONITORING_TOOL, sys.monitoring.events.PY_START)
+            atexit.register(sys.monitoring.set_events, MONITORING_TOOL, 0)  # later, the names of modules are gone
         sys.addaudithook(self._audit)
 
     def watch(self, paths: Container[str]) -> None:
@@ -67,8 +69,9 @@ class FirstCalls:
             self._on_call(code)
             return sys.monitoring.DISABLE
 
-    def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if event in ACCESS_EVENTS and arguments[1] == "__code__":
+    def _audit(self, event: str, arguments: tuple[Any, ...], events: Container[str] = ACCESS_EVENTS) -> None:
+        """Python also calls this while it shuts down, when the names of this module are gone."""
+        if event in events and arguments[1] == "__code__":
             self._report(self._on_read, arguments[0])
 
     def _report(self, report: Report, function: FunctionType) -> FunctionType:

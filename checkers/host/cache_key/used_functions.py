@@ -29,7 +29,8 @@ MODEL: Final = f"{PACKAGE}.model."
 SPECS: Final = f"{PACKAGE}.specs."
 LANGUAGE: Final = f"{SPECS}language"
 CATALOGUE: Final = f"{SPECS}catalogue"
-RECORDERS: Final = __name__, FirstCalls.__module__
+HARMLESS_READERS: Final = __name__, FirstCalls.__module__, "dataclasses"
+"""What these read of a function can't reach a check. Since Python 3.14, a dataclass with slots looks at each method."""
 
 
 def is_watched(module: str) -> bool:
@@ -98,7 +99,7 @@ class UsedFunctions:
         if self._is_importing and event == "object.__getattr__" and arguments[1] == "__code__":
             module = str(arguments[0].__module__)
             is_building_a_spec = module.startswith(SPECS) and importer_of(sys._getframe(1)).startswith(LANGUAGE)
-            if sys._getframe(1).f_globals.get("__name__") not in RECORDERS and not is_building_a_spec:
+            if sys._getframe(1).f_globals.get("__name__") not in HARMLESS_READERS and not is_building_a_spec:
                 self._note(arguments[0].__code__)
 
     def _note_read(self, code: CodeType) -> None:
