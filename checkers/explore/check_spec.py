@@ -31,7 +31,12 @@ def check_spec(instance: Instance, options: SearchOptions) -> Exploration:
     """Check all that a spec declares, but for what the options leave out. Raises UserError for an unknown property."""
     chosen = select(instance.spec, options.properties, refinements=options.refinements, liveness=options.liveness)
     search, result = run_search(instance, replace(options, properties=(*chosen.safety, *chosen.refinements)))
-    if chosen.liveness and is_complete(search, result.verdict):
+    is_done = is_complete(search, result.verdict)
+    if chosen.refinements and isinstance(result.verdict, Holds):
+        from logproof.checkers.explore.idle_refinement import verdict_on_mappings
+
+        result = replace(result, verdict=verdict_on_mappings(search, chosen.refinements))
+    if chosen.liveness and is_done:
         if result.symmetric or options.hash_bits or options.spill or options.executor:
             del search
             search, result = search_again(instance, options, result)

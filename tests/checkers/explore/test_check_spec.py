@@ -80,6 +80,15 @@ def same(s, upper):
     upper.in_flight = s.in_flight
 
 
+@action(in_flight=Int(0, 2))
+def begin_with(s, in_flight):
+    s.in_flight = in_flight
+
+
+def nothing(_s, _upper):
+    pass
+
+
 BARE = Spec("window", "", Sender, lambda _: None, (send,))
 REFINES = (Refinement(BARE, same, {}),)
 SAFE = replace(BARE, name="sender", actions=(send_two,), invariants=(is_small,))
@@ -87,6 +96,7 @@ RIGHT = replace(SAFE, refines=REFINES, liveness=(Eventually("is_used", is_busy, 
 LAZY = replace(RIGHT, liveness=(Eventually("is_used", is_busy, ()),))
 FORGETFUL = replace(RIGHT, actions=(send_two, forget))
 ONLY_REFINES = replace(FORGETFUL, invariants=(), liveness=())
+IDLE = replace(FORGETFUL, refines=(Refinement(BARE, nothing, {}),))
 SHARED = replace(RIGHT, reachable=(fills_window,))
 NAMESAKE = replace(BARE, name="sender", actions=(send_by_own_window,), refines=REFINES)
 
@@ -111,6 +121,7 @@ def verdict_of(assertion, spec, **arguments):
         ("FORGETFUL", "violated"),
         ("ONLY_REFINES", "violated"),
         ("BARE", "unknown"),
+        ("IDLE", "unknown"),
     ],
 )
 def test_each_plain_call_has_the_same_verdict(name, verdict):
@@ -123,6 +134,14 @@ def test_each_plain_call_has_the_same_verdict(name, verdict):
         verdict_of(logproof.assert_holds, spec),
         verdict_of(logproof.assert_proved, spec),
     } == {verdict}
+
+
+@pytest.mark.parametrize("options", [SearchOptions(), SearchOptions(hash_bits=64)])
+def test_a_refinement_is_vacuous_unless_some_step_changes_the_mapped_state(options):
+    assert "no step changes what nothing maps to window" in logproof.explore(IDLE, options=options).verdict.reason
+    assert logproof.explore(RIGHT, options=options)
+    begins_anywhere = replace(BARE, initial=begin_with)
+    assert logproof.explore(replace(RIGHT, refines=(Refinement(begins_anywhere, same, {}),)), options=options)
 
 
 @pytest.mark.parametrize(
