@@ -137,6 +137,7 @@ class ProgramInStep:
             call: same[0]
             for call, same in moves[0].items()
             if all(call in others and not others[call][0].is_beyond_bounds for others in moves)
+            or (same[0].after_with_room is not None and len(states) == len(same) == 1 and not self._hidden)
         }
         """The calls that can be made now. Unless guards are examined, the spec allows them in each of the states."""
 
@@ -169,9 +170,18 @@ class ProgramInStep:
         try:
             was_refused = self._is_refused(move)
         except Exception as error:
-            error.add_note(self._program())
-            raise
+            if move.after_with_room is None:
+                error.add_note(self._program())
+                raise
+            self.steps.pop()  # the object has no more room than the spec
+            self.offers = {}
+            return
         self.steps[-1] = Taken(call, move, was_refused)
+        if move.after_with_room is not None and not was_refused:
+            # The size may be a rule or only a bound. An object that neither refuses nor grows is wrong in both cases.
+            self._matching([move.after_with_room])
+            self.offers = {}
+            return
         following = []
         for state in self._after_hidden_steps(self._states):
             results = [one.after for one in self._moves(state).get(call, ()) if one.after is not None]

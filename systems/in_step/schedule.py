@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from typing import Any
 
 from logproof.checkers.results.verdict import UserError
-from logproof.specs.language import NONE, Record, SeqOf, is_full
+from logproof.specs.language import NONE, Record, SeqOf, SpecError, is_full
 from logproof.specs.language.array_parameters import gather_arrays
 from logproof.specs.language.encoding import Words
+from logproof.specs.language.faults import FAULT_ERRORS
 from logproof.specs.language.instance import BoundAction, Instance, Step
 from logproof.specs.language.nearest_names import hint_for
-from logproof.specs.language.schema import Scalar, Shape, Vector
+from logproof.specs.language.schema import Scalar, Shape, Vector, struct_of
 from logproof.systems.traces.fitting import capacities_of
 from logproof.systems.traces.limits import Limit, Reached
 
@@ -31,6 +33,8 @@ class Move:
     """None if the spec refuses the step."""
     is_beyond_bounds: bool = False
     """Whether a bound may be the reason for that, and not a rule."""
+    after_with_room: Record | None = None
+    """If only a full container prevents the step: the state after it if that container had one more slot."""
 
 
 class BoundWatcher(Instance):
@@ -38,6 +42,8 @@ class BoundWatcher(Instance):
 
     def __init__(self, instance: Instance) -> None:
         self.reached: Reached = {}
+        self.makes_room = False
+        """Whether the next container that is full gets one more slot."""
         capacities = capacities_of(instance.spec, instance.variant)
         limits = {name: Limit(instance.bounds[name], (name,), self.reached) for name in capacities}
         super().__init__(instance.spec, instance.bounds | limits, instance.variant)
@@ -46,8 +52,13 @@ class BoundWatcher(Instance):
         return self._is_full if value is is_full else super().value_of(value)
 
     def _is_full(self, container: SeqOf[Any]) -> bool:
-        if is_full(container):
-            self.reached[FULL] = 1
+        struct = struct_of(container)
+        is_at_bound = is_full(container) and bool(struct.size_bounds)  # a constant size is a rule
+        if is_at_bound and self.makes_room:
+            self.makes_room = False
+            container.items.values.append(struct.slots.element.default())
+        elif is_at_bound:
+            self.reached[FULL] = self.reached.get(FULL, 0) + 1
         return is_full(container)
 
 
@@ -112,15 +123,26 @@ class Schedule:
         arguments = gather_arrays((name, as_python(shapes[name], value)) for name, value in step.parameters)
         arguments |= {name: as_python(shape, element) for name, shape, element in step.taken}
         passed = {name: arguments[name] for name in self.parameters_of(action.name)}
-        return Move(step, action.name, passed, after, after is None and self._reaches_a_bound(state, action, binding))
+        move = Move(step, action.name, passed, after)
+        return move if after is not None else self._with_reason(move, state, action, binding)
 
-    def _reaches_a_bound(self, state: Record, action: BoundAction, binding: tuple[int, ...]) -> bool:
+    def _with_reason(self, refused: Move, state: Record, action: BoundAction, binding: tuple[int, ...]) -> Move:
+        """A refused step, with what the bounds have to do with it."""
         if self._watcher is None:
             self._watcher = BoundWatcher(self.instance)
-        watched = next(one for one in self._watcher.actions if one.name == action.name)
-        self._watcher.reached.clear()
+        watcher = self._watcher
+        watched = next(one for one in watcher.actions if one.name == action.name)
+        watcher.reached.clear()
+        watcher.makes_room = False
         watched.function(self.instance.struct.stored_copy(state, "state"), *binding)
-        return bool(self._watcher.reached)
+        refused = replace(refused, is_beyond_bounds=bool(watcher.reached))
+        if watcher.reached == {FULL: 1}:
+            watcher.makes_room = True
+            after = self.instance.struct.stored_copy(state, "state")
+            with suppress(*FAULT_ERRORS, SpecError):  # such as a copy of the container, which no longer fits
+                if watched.function(after, *binding):
+                    return replace(refused, after_with_room=after)
+        return refused
 
 
 def as_python(shape: Shape, value: Any) -> object:

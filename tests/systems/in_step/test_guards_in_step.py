@@ -2,6 +2,7 @@
 
 import re
 from contextlib import nullcontext
+from dataclasses import replace
 
 import pytest
 from hypothesis import Phase, settings
@@ -126,6 +127,63 @@ def test_a_full_container_is_a_bound_and_no_guard():
             return {"is_eager": False}
 
     assert logproof.assert_in_step(MAIL, Sender, length=2, actions=["send"], size=1, nodes=1).refused == {}
+
+
+class Items(logproof.Record):
+    """A queue whose size is a bound."""
+
+    items = logproof.Seq(logproof.Int(0, 1), logproof.bound("size", 2, low=1, high=3, doc="elements"))
+
+
+class TwoItems(logproof.Record):
+    """A queue whose size is a rule."""
+
+    items = logproof.Seq(logproof.Int(0, 1), 2)
+
+
+@logproof.action(value=logproof.Int(0, 1))
+def push(s, value):
+    if logproof.is_full(s.items):
+        return False
+    logproof.append(s.items, value)
+    return True
+
+
+QUEUE = logproof.Spec("queue", "A queue with room for two.", Items, lambda _: None, (push,))
+
+
+def queue_that(when_full):
+    class Queue:
+        refuses_with = False
+
+        def __init__(self):
+            self.items = []
+
+        def push(self, value):
+            return when_full(self.items, value) if len(self.items) == 2 else self.items.append(value)
+
+        def state(self):
+            return {"items": self.items}
+
+    return Queue
+
+
+@pytest.mark.parametrize("when_full", [list.append, lambda *_: False, lambda items, _: items[2]])
+def test_at_a_full_container_a_class_may_grow_or_refuse_or_run_out_of_room(when_full):
+    assert logproof.assert_in_step(QUEUE, queue_that(when_full), length=4).programs >= 8
+
+
+@pytest.mark.parametrize("when_full", [lambda *_: None, lambda items, value: items.__setitem__(0, value)])
+def test_but_it_must_not_drop_an_element(when_full):
+    with pytest.raises(AssertionError, match=r"after push\(value=0\), items is \[0, 0\], not \[0, 0, 0\]"):
+        logproof.assert_in_step(QUEUE, queue_that(when_full), length=3)
+
+
+def test_nor_may_it_grow_beyond_a_constant_size():
+    pair = replace(QUEUE, state=TwoItems)
+    assert logproof.assert_in_step(pair, queue_that(lambda *_: False), length=3).refused == {"push": 8}
+    with pytest.raises(AssertionError, match=r"it takes push\(value=0\), which the spec refuses"):
+        logproof.assert_in_step(pair, queue_that(list.append), length=3)
 
 
 def test_long_programs_also_examine_guards():
