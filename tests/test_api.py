@@ -17,7 +17,7 @@ ROOT = Path(__file__).parents[1]
 
 
 def test_neither_the_package_nor_its_pytest_plugin_loads_anything_heavy() -> None:
-    heavy = "{'numpy', 'llvmlite', 'z3', 'msgspec', 'hypothesis'}"
+    heavy = "{'numpy', 'llvmlite', 'z3', 'msgspec', 'hypothesis', 'psutil'}"
     code = f"import sys, logproof.testing.pytest_plugin; print(sorted({heavy} & set(sys.modules)))"
     done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)  # noqa: S603
     assert done.stdout == "[]\n"

@@ -11,13 +11,14 @@ with a subscription that it has never sent.
 from __future__ import annotations
 
 import asyncio
-import mmap
 import zlib
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
+
+import psutil
 
 from logproof.checkers.assignors.subject import (
     AssignorDied,
@@ -368,9 +369,7 @@ def subscription_in(join: Pending) -> Fields:
 
 
 def resident_bytes(pid: int) -> int:
-    """The memory of a process, or 0 where the system does not report."""
-    try:
-        resident_pages = Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1]
-        return int(resident_pages) * mmap.PAGESIZE
-    except OSError:
-        return 0
+    """The memory of a process, or 0 if it has ended."""
+    with suppress(psutil.Error):
+        return psutil.Process(pid).memory_info().rss
+    return 0

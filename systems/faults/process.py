@@ -75,10 +75,11 @@ class Process:
 
     def all_pids(self) -> list[int]:
         """On Linux, the process and all that it has started. Orphans stay below the supervisor."""
-        return descendants(self._supervisor.pid) if self.exit_code is None else []
+        is_known = sys.platform == "linux" and self.exit_code is None
+        return [process.pid for process in descendants(self._supervisor.pid)] if is_known else []
 
     def pause(self) -> bool:
-        """Stop its group, and on Linux all that it has started. Returns False if some process can't be stopped."""
+        """Stop its group, and all that it has started. Returns False if some process can't be stopped."""
         self.send_signal(signal.SIGSTOP)
         return self.exit_code is not None or stop_descendants(self._supervisor.pid)
 

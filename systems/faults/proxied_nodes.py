@@ -24,9 +24,10 @@ from logproof.systems.faults.node_exit import NodeExit
 from logproof.systems.faults.node_traces import NodeTrace
 from logproof.systems.faults.nodes import LocalNodes
 from logproof.systems.faults.process import LOOPBACK, Service
-from logproof.systems.faults.process_tree import PROC, has_called_write, has_stopped
+from logproof.systems.faults.process_tree import has_called_write, has_stopped
 from logproof.systems.faults.proxy import Flow, Proxy
 from logproof.systems.faults.sockets import (
+    PROC,
     all_listeners,
     connections,
     files_open_for_writing,

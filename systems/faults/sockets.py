@@ -15,9 +15,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logproof.systems.faults.process import LOOPBACK
-from logproof.systems.faults.process_tree import PROC
+import psutil
 
+from logproof.systems.faults.process import LOOPBACK
+
+PROC: Final = Path("/proc")
 LISTENING: Final = "0A"
 UNIX_LISTENING: Final = "00010000"
 NETLINK_SOCK_DIAG: Final = 4
@@ -115,14 +117,12 @@ def may_inspect(pid: int) -> bool:
 
 def owners_of(socket_name: str) -> list[int]:
     """The ids of the processes that have a socket open. It reads all processes."""
-    pids = (int(process.name) for process in PROC.glob("[0-9]*"))
-    return [pid for pid in pids if socket_name in open_files(pid)]
+    return [pid for pid in psutil.pids() if socket_name in open_files(pid)]
 
 
 def written_files() -> Iterator[tuple[int, Path]]:
     """Each file that another process has open for writing, after the id of that process. It reads all processes."""
-    for process in PROC.glob("[0-9]*"):
-        pid = int(process.name)
+    for pid in psutil.pids():
         if pid != os.getpid():
             yield from ((pid, path) for path in files_open_for_writing(pid))
 

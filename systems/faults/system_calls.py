@@ -15,7 +15,7 @@ from contextlib import suppress
 from functools import cache
 from typing import Final
 
-from logproof.systems.faults.process_tree import PROC
+from logproof.systems.faults.process_tree import threads_of
 
 PTRACE_SYSCALL: Final = 24
 PTRACE_SEIZE: Final = 0x4206
@@ -32,10 +32,9 @@ SYSCALL_INFO: Final = struct.Struct("=B23xq")
 
 def attach(pid: int) -> None:
     """Trace the threads of a paused process, if that is allowed, and all that they start. `results` must follow."""
-    with suppress(OSError):  # it has ended
-        for thread in (PROC / str(pid) / "task").iterdir():
-            if ptrace(PTRACE_SEIZE, int(thread.name), data=OPTIONS):
-                ptrace(PTRACE_INTERRUPT, int(thread.name))
+    for thread in threads_of(pid):
+        if ptrace(PTRACE_SEIZE, thread, data=OPTIONS):
+            ptrace(PTRACE_INTERRUPT, thread)
 
 
 def results() -> Iterator[tuple[int, int]]:

@@ -18,8 +18,7 @@ from typing import Final
 
 from logproof.systems.faults import system_calls
 from logproof.systems.faults.process import Service
-from logproof.systems.faults.process_tree import PROC
-from logproof.systems.faults.sockets import descriptors_of, is_open_for_writing
+from logproof.systems.faults.sockets import PROC, descriptors_of, is_open_for_writing
 
 IN_ACCESS: Final = 0x1
 IN_CLOSE_NOWRITE: Final = 0x10

@@ -10,8 +10,9 @@ from __future__ import annotations
 from collections.abc import Collection
 from functools import cached_property
 
-from logproof.systems.faults.process_tree import PROC, command_line_of
+from logproof.systems.faults.process_tree import command_line_of
 from logproof.systems.faults.proxied_nodes import ProxiedNodes
+from logproof.systems.faults.sockets import PROC
 from logproof.systems.processes.clients import Clients
 from logproof.systems.processes.restarts import Restarts
 

@@ -418,7 +418,7 @@ def test_the_program_runs() -> None:
 def test_help_imports_no_engine() -> None:
     program = "import sys; from logproof.cli.main import make_parser; make_parser(); print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)  # noqa: S603
-    assert set() == {"numba", "scipy", "z3", "hypothesis", "rich"} & set(done.stdout.split())
+    assert set() == {"numba", "scipy", "z3", "hypothesis", "rich", "psutil"} & set(done.stdout.split())
 
 
 @pytest.mark.parametrize("code", ["", "0", "1", "256"])

@@ -1,4 +1,4 @@
-"""The quick ways to find a socket and a process's children agree with reading all of /proc."""
+"""Sockets and children are found, and the quick way to find a socket agrees with reading all of /proc."""
 
 import os
 import socket
@@ -8,7 +8,6 @@ import pytest
 
 from logproof.systems.faults import sockets
 from logproof.systems.faults.process import LOOPBACK, Service
-from logproof.systems.faults.process_tree import scan_for_children
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
 
@@ -40,6 +39,5 @@ def test_a_child_in_another_session_is_found(tmp_path):
     try:
         child = int(service.log.wait_for("^child ").split()[1])
         assert service.all_pids() == [service.pid, child]
-        assert scan_for_children()(service.pid) == [child]
     finally:
         service.kill()
