@@ -32,7 +32,7 @@ OWNERS = {
     *(("systems/event_loop/replacements.py", name) for name in ("time", "datetime", "random")),
     ("checkers/history/formats/call_fields.py", "datetime"),
     ("systems/traces/logged_values.py", "datetime"),
-    ("systems/wire/coders.py", "datetime"),
+    ("systems/wire/codec.py", "datetime"),
     ("systems/reproductions/copying_workers.py", "datetime"),
 }
 """The modules that own the clock and chance, real or virtual. The last four only parse times or have durations."""

@@ -19,8 +19,7 @@ from logproof.checkers.assignors.subject import AssignorError, UnplayableGroup
 from logproof.model.group.assignors.assignment import Member, TopicPartition
 from logproof.model.group.assignors.ownership import NO_GENERATION, generation_of
 from logproof.systems.assignors.python_clients import partitions_by_topic
-from logproof.systems.wire.codec import ASSIGNMENT, Fields, decode_for_consumers
-from logproof.systems.wire.coders import entity_coder
+from logproof.systems.wire.codec import ASSIGNMENT, Fields, coder_of, decode_for_consumers
 
 VERSION_MAX: Final = 3
 VERSION_BYTES: Final = 2
@@ -122,7 +121,7 @@ class Dialect:
             claims = partitions_by_topic(member.owned)
             fields["owned_partitions"] = [{"topic": topic, "partitions": partitions} for topic, partitions in claims]
         version = self.older_members.get(member.id, int(self.first["version"]))
-        return version.to_bytes(VERSION_BYTES) + entity_coder(schema_of(version)).bytes_of(fields)
+        return version.to_bytes(VERSION_BYTES) + coder_of(schema_of(version)).bytes_of(fields)
 
 
 def format_of(first: bytes | None, second: bytes | None, owner: Member) -> UserData | None:

@@ -3,20 +3,25 @@
 kio has one class for each version of a message. Here, what is read has the fields of its version, and what is written
 may have those of all versions: each version takes what it needs. Durations and times are numbers of ms.
 
+kio's own readers reserve the memory for an array before they have seen its elements, and its writers need an object
+for each entity. So only its schemas are used, and the tests compare the bytes with its own.
+
 Source: Apache Kafka's protocol guide; KIP-511 for the response to an ApiVersions request that is too new.
 """
 
 from __future__ import annotations
 
+import dataclasses
 import struct
 import sys
 from collections.abc import Callable
+from datetime import timedelta  # noqa: TID251 - it reads no clock
 from functools import cache
 from io import BytesIO
-from typing import Any, Final, NamedTuple, cast
+from typing import Any, Final, NamedTuple, cast, get_args, get_origin
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.wire.coders import UNREADABLE, Coder, entity_coder
+from logproof.systems.wire.coders import BLANKS, UNREADABLE, Coder, Entity, Field, entity_coder
 from logproof.systems.wire.coders import Fields as Fields  # noqa: PLC0414 - it is exported
 
 # kio registers strategies if it can import Hypothesis, which takes a second and leaves a folder `.hypothesis`.
@@ -120,19 +125,49 @@ def encode(schema: Any, head: Fields, body: Fields) -> bytes:
 @cache
 def coders_of(schema: Any) -> tuple[Coder, Coder]:
     """The coders of the header and the body of a message."""
-    return entity_coder(schema.__header_schema__), entity_coder(schema)
+    return coder_of(schema.__header_schema__), coder_of(schema)
+
+
+@cache
+def coder_of(schema: type) -> Coder:
+    return entity_coder(entity_of(schema))
+
+
+def entity_of(schema: Any) -> Entity:
+    """The layout of one of kio's classes."""
+    fields = tuple(field_of(schema, field) for field in dataclasses.fields(schema))
+    return Entity(schema.__name__, schema.__flexible__, fields)
+
+
+def field_of(schema: Any, field: dataclasses.Field[Any]) -> Field:
+    # The type may be as deep as `tuple[Entity, ...] | None`: its alternatives, and then their elements.
+    options = (field.type, *get_args(field.type))
+    parts = (*options, *(inner for option in options for inner in get_args(option)))
+    nested = next((entity_of(part) for part in parts if dataclasses.is_dataclass(part)), None)
+    is_array = any(get_origin(option) is tuple for option in options)
+    kind = field.metadata.get("kafka_type", "")
+    default = cast("Any", None if field.name == "error_message" else field.default)
+    if default is dataclasses.MISSING or dataclasses.is_dataclass(default) or kind == "datetime_i64":
+        blank = {} if nested else BLANKS.get(kind, 0)
+        default = () if is_array else blank
+    elif isinstance(default, timedelta):
+        default //= timedelta(milliseconds=1)
+    # The client id keeps its old form in flexible headers.
+    is_compact = schema.__flexible__ and (schema.__name__, field.name) != ("RequestHeader", "client_id")
+    is_nullable = type(None) in options
+    return Field(field.name, kind, nested, is_array, is_nullable, is_compact, field.metadata.get("tag"), default)
 
 
 def encode_for_consumers(schema: Any, fields: Fields) -> bytes:
     """A `SUBSCRIPTION` or an `ASSIGNMENT`, as the requests of classic groups carry it."""
-    return bytes(CONSUMER_VERSION_BYTES) + entity_coder(schema).bytes_of(fields)
+    return bytes(CONSUMER_VERSION_BYTES) + coder_of(schema).bytes_of(fields)
 
 
 def decode_for_consumers(schema: Any, data: bytes) -> Fields:
     """The fields of a `SUBSCRIPTION` or an `ASSIGNMENT`, without those of later versions. Empty if it is neither."""
     try:
         elements = [0]  # as in `decode`
-        fields, _ = entity_coder(schema).read(data, CONSUMER_VERSION_BYTES, elements)
+        fields, _ = coder_of(schema).read(data, CONSUMER_VERSION_BYTES, elements)
     except UNREADABLE:
         return {}
     return cast("Fields", fields)

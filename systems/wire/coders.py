@@ -1,22 +1,17 @@
-"""Turns each of kio's schemas into two functions, which read and write its entities as dicts.
+"""Turns the layout of an entity of Kafka's protocol into two functions, which read and write it as a dict.
 
-kio's own readers reserve the memory for an array before they have seen its elements, and its writers need an object
-for each entity. So only its schemas are used, and the tests compare the bytes with its own. For speed, a field takes
-one call at most, and numbers in a row take none.
+`codec` takes the layouts from kio's schemas, and the scenarios on Apache Kafka from the jar of a build. For speed, a
+field takes one call at most, and numbers in a row take none.
 
 Source: Apache Kafka's protocol guide; KIP-482 for tagged fields, KIP-893 for structs that are null.
 """
 
 from __future__ import annotations
 
-import dataclasses
 import struct
-import typing
 from collections.abc import Callable, Iterator, Mapping
-from datetime import timedelta  # noqa: TID251 - it reads no clock
-from functools import cache
 from itertools import groupby
-from typing import Any, Final, NamedTuple, cast
+from typing import Any, Final, NamedTuple
 from uuid import UUID
 
 Fields = dict[str, Any]
@@ -60,44 +55,30 @@ class Field(NamedTuple):
 
     name: str
     kind: str
-    nested: type | None
+    nested: Entity | None
     is_array: bool
     is_nullable: bool
+    is_compact: bool
+    """Whether its length is a varint of the length plus one."""
     tag: int | None
     default: Any
 
 
-@cache
-def layout_of(schema: type) -> tuple[Field, ...]:
-    """The fields of an entity."""
-    layout = list[Field]()
-    for field in dataclasses.fields(schema):
-        # The type may be as deep as `tuple[Entity, ...] | None`: its alternatives, and then their elements.
-        options = (field.type, *typing.get_args(field.type))
-        parts = (*options, *(inner for option in options for inner in typing.get_args(option)))
-        nested = next((part for part in parts if isinstance(part, type) and dataclasses.is_dataclass(part)), None)
-        is_array = any(typing.get_origin(option) is tuple for option in options)
-        kind = field.metadata.get("kafka_type", "")
-        default = cast("Any", field.default)
-        if default is dataclasses.MISSING or dataclasses.is_dataclass(default) or kind == "datetime_i64":
-            blank = {} if nested else BLANKS.get(kind, 0)
-            default = () if is_array else blank
-        elif isinstance(default, timedelta):
-            default //= timedelta(milliseconds=1)
-        is_nullable = type(None) in options
-        if field.name == "error_message":
-            default = None
-        layout.append(Field(field.name, kind, nested, is_array, is_nullable, field.metadata.get("tag"), default))
-    return tuple(layout)
+class Entity(NamedTuple):
+    """One version of a header, of a body, or of a struct in it. A flexible one ends with its tagged fields."""
+
+    name: str
+    is_flexible: bool
+    fields: tuple[Field, ...]
 
 
-def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:
+def steps_of(entity: Entity) -> Iterator[tuple[Any, ...]]:
     """The steps that read or write the fields without tags. They are plain tuples, which unpack faster.
 
     Several numbers in a row are one step: (their `Struct`, their names, their defaults, None).
     Any other field is a step of its own: (None, its name, the bytes of its default, its coder).
     """
-    plain = (field for field in layout_of(schema) if field.tag is None)
+    plain = (field for field in entity.fields if field.tag is None)
     # Numbers have the key True, so neighbours form one group. Any other field has its own name, and stays alone.
     for _, group in groupby(plain, lambda field: (field.kind in NUMBERS and not field.is_array) or field.name):
         run = list(group)
@@ -106,22 +87,16 @@ def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:
             yield layout, [field.name for field in run], [field.default for field in run], None
         else:
             (single,) = run
-            coder = field_coder(schema, single)
+            coder = field_coder(entity, single)
             yield None, single.name, coder.bytes_of(single.default), coder
 
 
-def tagged_fields_of(schema: type) -> Tagged:
-    """The fields with tags."""
-    return {field.tag: (field.name, field_coder(schema, field)) for field in layout_of(schema) if field.tag is not None}
-
-
-@cache
-def entity_coder(schema: Any) -> Coder:
+def entity_coder(entity: Entity) -> Coder:
     """The coder of an entity. Tagged fields are only there if they are set."""
-    steps = list(steps_of(schema))
-    is_flexible = schema.__flexible__
+    steps = list(steps_of(entity))
+    is_flexible = entity.is_flexible
     tag_count_bytes = 1 if is_flexible else 0
-    tagged = tagged_fields_of(schema)
+    tagged = {field.tag: (field.name, field_coder(entity, field)) for field in entity.fields if field.tag is not None}
     tagged_names = frozenset(name for name, _ in tagged.values())
 
     def read(frame: bytes, position: int, elements: list[int]) -> tuple[Fields, int]:
@@ -152,16 +127,16 @@ def entity_coder(schema: Any) -> Coder:
     return Coder(read, write)
 
 
-def field_coder(schema: Any, field: Field) -> Coder:
+def field_coder(entity: Entity, field: Field) -> Coder:
     if field.is_array:
-        element = field_coder(schema, field._replace(is_array=False, is_nullable=False))
-        return sized_coder(schema, field, element)
+        element = field_coder(entity, field._replace(is_array=False, is_nullable=False))
+        return sized_coder(entity, field, element)
     if field.nested is not None:
         return nullable(entity_coder(field.nested)) if field.is_nullable else entity_coder(field.nested)
     if field.kind == "uuid":
         return Coder(read_uuid, lambda value, put: put(bytes(16) if value is None else value.bytes))
     if field.kind not in NUMBERS:
-        return sized_coder(schema, field, element=None)
+        return sized_coder(entity, field, element=None)
     layout = struct.Struct(f">{NUMBERS[field.kind]}")
     return Coder(
         lambda frame, position, _: (layout.unpack_from(frame, position)[0], position + layout.size),
@@ -169,11 +144,10 @@ def field_coder(schema: Any, field: Field) -> Coder:
     )
 
 
-def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
+def sized_coder(entity: Entity, field: Field, element: Coder | None) -> Coder:
     """The coder of an array, a string or bytes. The length of null is -1. What can't be null is written as empty."""
     is_text = element is None and field.kind == "string"
-    # The client id keeps its old form in flexible headers. A compact length is a varint of the length plus one.
-    is_compact = schema.__flexible__ and (schema.__name__, field.name) != ("RequestHeader", "client_id")
+    is_compact = field.is_compact
     fixed = struct.Struct(">h" if is_text else ">i")
     null_length = -1 if field.is_nullable else 0
     encoded_none = varint(null_length + 1) if is_compact else fixed.pack(null_length)
@@ -186,7 +160,7 @@ def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
             size, position = (frame[position], position + 1) if frame[position] < 0x80 else read_varint(frame, position)
             size -= 1
         if not 0 <= size <= len(frame) - position:
-            require_null(schema, field, size, len(frame) - position)
+            require_null(entity, field, size, len(frame) - position)
             return None, position
         if element is None:
             data = frame[position : position + size]
@@ -245,13 +219,13 @@ def read_varint(frame: bytes, position: int) -> tuple[int, int]:
     raise ValueError("a varint has more than five bytes")
 
 
-def require_null(schema: type, field: Field, size: int, left: int) -> None:
+def require_null(entity: Entity, field: Field, size: int, left: int) -> None:
     """Raise ValueError for a length that is negative or for which the frame has no room, unless it is a valid null."""
     if size != -1:
         claim = f"{size:,} {'elements' if field.is_array else 'bytes'} where {left:,} bytes are left"
-        raise ValueError(f"{field.name} of {schema.__name__} claims {claim}")
+        raise ValueError(f"{field.name} of {entity.name} claims {claim}")
     if not field.is_nullable:
-        raise ValueError(f"{field.name} of {schema.__name__} is null, which it can't be")
+        raise ValueError(f"{field.name} of {entity.name} is null, which it can't be")
 
 
 def counted_range(size: int, elements: list[int]) -> range:

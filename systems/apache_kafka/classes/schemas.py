@@ -86,13 +86,19 @@ def read_fields(entries: Sequence[Any], parent: str, structs: Mapping[str, Seque
 
 
 @cache
-def read_schema(jar: Path, api: str) -> Schema:
+def read_declaration(jar: Path, message: str) -> Any:
+    """The JSON that declares a message such as "FetchRequest". Raises DriverError."""
     try:
         with ZipFile(jar) as archive:
-            text = archive.read(f"common/message/{api}Request.json").decode()
-        schema = json.loads(re.sub(r"(?m)^\s*//.*$", "", text))
+            text = archive.read(f"common/message/{message}.json").decode()
+        return json.loads(re.sub(r"(?m)^\s*//.*$", "", text))
     except (KeyError, BadZipFile, ValueError) as error:
-        raise DriverError(f"the schema of {api} can't be read from {jar}: {error}") from None
+        raise DriverError(f"the schema of {message} can't be read from {jar}: {error}") from None
+
+
+@cache
+def read_schema(jar: Path, api: str) -> Schema:
+    schema = read_declaration(jar, f"{api}Request")
     structs = {struct["name"]: struct["fields"] for struct in schema.get("commonStructs", ())}
     return Schema(read_versions(schema["validVersions"]), tuple(read_fields(schema["fields"], api, structs)))
 

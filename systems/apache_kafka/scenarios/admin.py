@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
+from uuid import UUID
 
 from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.model.protocol import NO_OFFSET, Error, Topic
@@ -25,7 +26,7 @@ class Admin:
     def __init__(self, cluster: Cluster, observer: Observer) -> None:
         self._cluster = cluster
         self._observer = observer
-        self.topic_names: dict[bytes, str] = {}
+        self.topic_names: dict[UUID, str] = {}
         """By their ids, also those of deleted topics."""
 
     def _ask(self, api: str, request: Mapping[str, Any]) -> Body | None:

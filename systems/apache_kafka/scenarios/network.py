@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Final
+from uuid import UUID
 
 from logproof.checkers.simulator.scripted.packets import FETCH, METADATA_RECORDS
 from logproof.model.events import CLIENT, CONTROLLER
@@ -47,7 +48,7 @@ def key_of(api: str) -> int:
     return API_KEYS[FETCH if api == METADATA_RECORDS else api]
 
 
-def partitions_in(body: Body, topic_names: Mapping[bytes, str]) -> Iterator[tuple[str, Body]]:
+def partitions_in(body: Body, topic_names: Mapping[UUID, str]) -> Iterator[tuple[str, Body]]:
     topics = [topic for field in LISTS_OF_TOPICS for topic in body.get(field) or ()]
     for topic in topics:
         name = topic.get("Name") or topic.get("Topic") or topic_names.get(topic.get("TopicId"), "__cluster_metadata")
@@ -60,7 +61,7 @@ class Network:
     """It also tells the judge of each commit that reaches a coordinator, and of each one that succeeds."""
 
     def __init__(
-        self, cluster: Cluster, clients_jar: Path, topic_names: Mapping[bytes, str], paused: Collection[int]
+        self, cluster: Cluster, clients_jar: Path, topic_names: Mapping[UUID, str], paused: Collection[int]
     ) -> None:
         self._paused = paused
         self._cluster = cluster

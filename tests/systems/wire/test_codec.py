@@ -15,7 +15,7 @@ from tests.systems.wire.scripts import frame_of
 VALUES = {"string": "é" * 70, "bytes": b"\xff", "records": b"\0" * 200, "uuid": UUID(int=5), "bool": True}
 
 
-def random_fields(schema, random):
+def random_fields(entity, random):
     def value_of(field):
         return (
             random_fields(field.nested, random) if field.nested else VALUES.get(field.kind, int(random.integers(2, 99)))
@@ -26,7 +26,7 @@ def random_fields(schema, random):
             return None
         return [value_of(field) for _ in range(random.integers(1, 3))] if field.is_array else value_of(field)
 
-    return {field.name: whole(field) for field in coders.layout_of(schema)}
+    return {field.name: whole(field) for field in entity.fields}
 
 
 def plain(value):
@@ -45,7 +45,11 @@ def test_messages_are_read_and_written_as_kio_does(key, monkeypatch):
     for version in range(api.lowest, api.highest + 1):
         for body in (codec.request_schema(key, version), codec.response_schema(key, version)):
             for schema in (body.__header_schema__, body):
-                fields, coder, buffer = random_fields(schema, random), coders.entity_coder(schema), BytesIO()
+                fields, coder, buffer = (
+                    random_fields(codec.entity_of(schema), random),
+                    codec.coder_of(schema),
+                    BytesIO(),
+                )
                 entity, size = entity_reader(schema)(data := coder.bytes_of(fields), 0)
                 entity_writer(schema)(buffer, entity)
                 assert (plain(entity), size) == (fields, len(data))

@@ -1,7 +1,9 @@
 """What a scenario asks of Kafka is translated, or skips the test. None of this needs Java."""
 
+import json
 import subprocess
 import sys
+from zipfile import ZipFile
 
 import pytest
 
@@ -74,18 +76,33 @@ def test_the_reference_refuses_to_hold_a_thread():
     ("version", "frame"),
     [(0, "0009 0000 00000000 0000  0001 67  00000001 0019"), (1, "0009 0001 00000000 0000 00  02 67  02 0019 00  00")],
 )
-def test_a_message_is_written_and_read_by_its_schema(version, frame):
+def test_a_message_is_written_and_read_by_its_schema(version, frame, tmp_path):
     error = {"name": "ErrorCode", "type": "int16", "versions": "0+"}
+    header = [
+        {"name": "RequestApiKey", "type": "int16", "versions": "0+"},
+        {"name": "RequestApiVersion", "type": "int16", "versions": "0+"},
+        {"name": "CorrelationId", "type": "int32", "versions": "0+"},
+        {"name": "ClientId", "type": "string", "versions": "1+", "flexibleVersions": "none"},
+    ]
     fields = [
         {"name": "GroupId", "type": "string", "versions": "0+"},
         {"name": "Parts", "type": "[]Part", "versions": "0+", "fields": [error]},
         {"name": "Tagged", "type": "int32", "versions": "1+", "taggedVersions": "1+"},
     ]
-    codec = Codec({"apiKey": 9, "type": "request", "flexibleVersions": "1+", "fields": fields}, version)
+    with ZipFile(tmp_path / "clients.jar", "w") as jar:
+        for name, flexible, declared in ("RequestHeader", "2+", header), ("OwnRequest", "1+", fields):
+            schema = {"name": name, "apiKey": 9, "type": "request", "flexibleVersions": flexible, "fields": declared}
+            jar.writestr(f"common/message/{name}.json", "// a licence\n" + json.dumps(schema))
+    codec = Codec(tmp_path / "clients.jar", "OwnRequest", version)
     body = {"GroupId": "g", "Parts": [{"ErrorCode": 25}]}
     assert codec.write_request(body)[4:] == bytes.fromhex(frame)
     assert codec.read(bytes.fromhex(frame)) == body | {"ClientId": ""}
     assert first_error(body) == 25
+
+
+def test_the_schemas_of_a_jar_need_no_kio():
+    program = "import sys; sys.modules['kio'] = None; import logproof.systems.apache_kafka.scenarios.protocol"
+    subprocess.run([sys.executable, "-c", program], check=True)  # noqa: S603 - fixed
 
 
 def run_pytest(folder, *arguments):
