@@ -18,7 +18,7 @@ from logproof.checkers.results.printable import printable, wants_colour
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.state_changes import CellRenderer, columns_of, one_column
 from logproof.checkers.results.verdict import Trace, Violated
-from logproof.reports.text_table import SEPARATOR, Row, Style, lines_of, narrowest_table, widths_of, wrap
+from logproof.reports.text_table import SEPARATOR, Style, header_lines, narrowest_table, row_lines, widths_of, wrap
 from logproof.specs.catalogue.harms import CAUSES
 from logproof.specs.language import Eventually, Record, Refinement
 from logproof.specs.language.instance import FIXED, Instance
@@ -208,10 +208,14 @@ def _table(instance: Instance, trace: Trace, look: Look) -> list[str]:
         columns = one_column(instance)
     head, *steps = _table_texts(CellRenderer(instance, columns), trace, look)
 
-    rows = [Row(head, margin=" " * margin)]
-    rows += [_mark_loop(texts, index, trace.loop) for index, texts in enumerate(steps)]
+    widths = widths_of([head, *steps], look.width - margin)
     styles = [_style(DIM, look), _style(CYAN, look), *(_style("", look) for _ in head[SHARED_COLUMN:])]
-    lines = lines_of(rows, widths_of(rows, look.width), styles)
+    lines = [" " * margin + line for line in header_lines(head, widths, styles)]
+    for index, row in enumerate(steps):
+        first, *rest = row_lines(row, widths, styles)
+        is_in_loop = trace.loop is not None and index >= trace.loop
+        left = LOOP_MARGIN if is_in_loop else " " * margin
+        lines += [("┌ " if index == trace.loop else left) + first, *(left + line for line in rest)]
     return lines if trace.loop is None else [*lines, _loop_end(trace)]
 
 
@@ -239,15 +243,6 @@ def _cells(cells: CellRenderer, before: Record | None, after: Record, look: Look
     if look.full:
         return cells.whole(after)
     return cells.changes(struct_of(after).default() if before is None else before, after)
-
-
-def _mark_loop(row: tuple[str, ...], index: int, loop: int | None) -> Row:
-    """A row with a line at its left if it is part of the loop."""
-    if loop is None:
-        return Row(row)
-    if index < loop:
-        return Row(row, margin="  ", continuation_margin="  ")
-    return Row(row, margin="┌ " if index == loop else LOOP_MARGIN, continuation_margin=LOOP_MARGIN)
 
 
 def _loop_end(trace: Trace) -> str:

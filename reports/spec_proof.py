@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, Unknown, Violated
+from logproof.reports.text_table import aligned
 
 if TYPE_CHECKING:
     from logproof.checkers.prove.every_size.explanation import Explanation
@@ -90,10 +91,9 @@ def counterexample_lines(counterexample: Explanation) -> Iterator[str]:
     bounds = f" at {show_bounds(counterexample.bounds)}" if counterexample.bounds else ""
     yield ""
     yield f"A counterexample to induction{bounds}, with the fields that matter:"
-    width = max(map(len, counterexample.before), default=0)
-    for name, value in counterexample.before.items():
-        change = f" -> {counterexample.after[name]}" if name in counterexample.after else ""
-        yield f"  {name:{width}}  {value}{change}"
+    changes = {name: f" -> {value}" for name, value in counterexample.after.items()}
+    rows = ((name, f"{value}{changes.get(name, '')}") for name, value in counterexample.before.items())
+    yield from aligned(rows, indent="  ")
     if counterexample.step is not None:
         yield f"  step: {counterexample.step}"
     if counterexample.fault is not None:

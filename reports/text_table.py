@@ -1,16 +1,18 @@
-"""A table of texts that fits a given width.
+"""Text in columns: `aligned` pads cells, and `ruled_table` also wraps them to fit a width.
 
-Columns get their widths from their contents, and long cells are wrapped.
+Widths are columns of a terminal, as rich counts them. Its `Table` is not used: that breaks the name of an action in the
+middle of a word, and takes thirty times as long.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from functools import cache
 from itertools import zip_longest
 
+from logproof.checkers.results.printable import printable
+
 SEPARATOR = " │ "
-RULE = "─┼─"
 NARROWEST = 13
 """The smallest width at which a cell is readable."""
 LONGEST_WORD = 24
@@ -20,17 +22,50 @@ SAMPLE = 100
 LINE_COST = 10
 """The weight of a line of the table, compared with a line of a single cell."""
 BREAKS_AFTER = "_(,."
+UNICODE_VERSION = "latest"
+"""By default, rich takes it from the environment."""
 
 Style = Callable[[str], str]
+Row = Sequence[str]
 
 
-@dataclass(frozen=True, slots=True)
-class Row:
-    """A row of a table. `margin` is to the left of its first line, and `continuation_margin` of its other lines."""
+def width_of(text: str) -> int:
+    """The columns that a text takes: two for a wide character, and none for a combining one."""
+    if text.isascii():
+        return len(text)
+    from rich.cells import cell_len  # noqa: PLC0415 - most output does not need it
 
-    cells: tuple[str, ...]
-    margin: str = ""
-    continuation_margin: str = ""
+    return cell_len(text, UNICODE_VERSION)
+
+
+def aligned(rows: Iterable[Row], *, indent: str = "", right: Container[int] = ()) -> Iterator[str]:
+    """A line for each row, with two spaces between its cells. The columns in `right` are aligned to the right."""
+    texts = [[*map(printable, row)] for row in rows]
+    widths = [max(map(width_of, column)) for column in zip(*texts, strict=True)]
+    for row in texts:
+        gaps = (" " * (width - width_of(cell)) for cell, width in zip(row, widths, strict=True))
+        cells = (gap + row[column] if column in right else row[column] + gap for column, gap in enumerate(gaps))
+        yield (indent + "  ".join(cells)).rstrip()
+
+
+def ruled_table(rows: Sequence[Row], width: int) -> list[str]:
+    """The lines of a table whose first row is its header."""
+    widths = widths_of(rows, width)
+    return [*header_lines(rows[0], widths), *(line for row in rows[1:] for line in row_lines(row, widths))]
+
+
+def header_lines(row: Row, widths: Sequence[int], styles: Sequence[Style] = ()) -> list[str]:
+    return [*row_lines(row, widths, styles), "─┼─".join("─" * width for width in widths)]
+
+
+def row_lines(row: Row, widths: Sequence[int], styles: Sequence[Style] = ()) -> Iterator[str]:
+    """Yield as many lines as the highest cell of a row has. `styles` colours each column."""
+    wrapped = [wrap(cell, width) for cell, width in zip(row, widths, strict=True)]
+    for texts in zip_longest(*wrapped, fillvalue=""):
+        cells = [text + " " * (width - width_of(text)) for text, width in zip(texts, widths, strict=True)]
+        if styles:
+            cells = [style(cell) if cell.strip() else cell for style, cell in zip(styles, cells, strict=True)]
+        yield SEPARATOR.join(cells).rstrip()
 
 
 def narrowest_table(columns: int, margin: int) -> int:
@@ -39,101 +74,69 @@ def narrowest_table(columns: int, margin: int) -> int:
 
 
 def widths_of(rows: Sequence[Row], width: int) -> list[int]:
-    """Choose the widths of the columns so that the table is at most `width` wide and has few lines.
-
-    Columns are widened one by one, always the one that saves the most lines.
-    """
-    columns = list(zip(*(row.cells for row in rows), strict=True))
-    full_widths = [max(1, *map(len, column)) for column in columns]
-    available = width - max(len(row.margin) for row in rows) - len(SEPARATOR) * (len(columns) - 1)
+    """Choose the widths of the columns so that the table is at most `width` wide and has few lines."""
+    columns = list(zip(*rows, strict=True))
+    full_widths = [max(1, *map(width_of, column)) for column in columns]
+    available = width - len(SEPARATOR) * (len(columns) - 1)
     if sum(full_widths) <= available:
         return full_widths
-    widths = [min(full, max(_longest_word(column), 1)) for full, column in zip(full_widths, columns, strict=True)]
+    longest_words = (max(width_of(word) for cell in column for word in cell.split(" ")) for column in columns)
+    widths = [max(1, min(longest, LONGEST_WORD)) for longest in longest_words]
     while sum(widths) > available and max(widths) > NARROWEST:
-        widest = widths.index(max(widths))
-        widths[widest] -= 1
-    sample = _Heights([column[:SAMPLE] for column in columns])
-    while (wider := sample.widen(widths, full_widths, available - sum(widths))) is not None:
-        widths = wider
-    return widths
+        widths[widths.index(max(widths))] -= 1
+    return _widen([column[:SAMPLE] for column in columns], widths, full_widths, available)
 
 
-class _Heights:
-    """Computes the number of lines of cells for different widths."""
+def _widen(columns: Sequence[Row], widths: list[int], full_widths: Sequence[int], available: int) -> list[int]:
+    """Widen the column that saves the most lines per character, until none saves any."""
 
-    def __init__(self, columns: Sequence[Sequence[str]]) -> None:
-        self.columns = columns
-        self.cache: dict[tuple[int, int], list[int]] = {}
+    @cache
+    def line_counts(column: int, width: int) -> list[int]:
+        return [len(wrap(cell, width)) for cell in columns[column]]
 
-    def line_counts(self, column: int, width: int) -> list[int]:
-        if (column, width) not in self.cache:
-            self.cache[column, width] = [len(wrap(cell, width)) for cell in self.columns[column]]
-        return self.cache[column, width]
-
-    def cost(self, widths: Sequence[int]) -> int:
-        """The weighted sum of the lines of the table and the lines of its cells."""
-        heights = [self.line_counts(column, width) for column, width in enumerate(widths)]
+    def cost(widths: Sequence[int]) -> int:
+        heights = [line_counts(column, width) for column, width in enumerate(widths)]
         return sum(LINE_COST * max(row) + sum(row) for row in zip(*heights, strict=True))
 
-    def widen(self, widths: Sequence[int], full_widths: Sequence[int], spare: int) -> list[int] | None:
-        """Widen the column that saves the most lines per character. None if no column saves any."""
-        cost = self.cost(widths)
-        best: list[int] | None = None
-        most_saved = 0.0
+    while True:
+        present_cost = cost(widths)
+        options = [(0.0, widths)]
         for column, width in enumerate(widths):
-            for more in range(1, min(spare, full_widths[column] - width) + 1):
+            for more in range(1, min(available - sum(widths), full_widths[column] - width) + 1):
                 wider = [*widths[:column], width + more, *widths[column + 1 :]]
-                saved = (cost - self.cost(wider)) / more
-                if saved > most_saved:
-                    best = wider
-                    most_saved = saved
-        return best
-
-
-def _longest_word(cells: Sequence[str]) -> int:
-    return max(1, *(min(len(word), LONGEST_WORD) for cell in cells for word in cell.split(" ")))
-
-
-def lines_of(rows: Sequence[Row], widths: Sequence[int], styles: Sequence[Style]) -> list[str]:
-    """The lines of a table. The first row is its header and has a rule below it. `styles` colours each column."""
-    margin = max(len(row.margin) for row in rows)
-    lines: list[str] = []
-    for number, row in enumerate(rows):
-        lines += _lines_of_row(row, widths, styles, margin)
-        if number == 0:
-            lines.append(" " * margin + RULE.join("─" * width for width in widths))
-    return lines
-
-
-def _lines_of_row(row: Row, widths: Sequence[int], styles: Sequence[Style], margin: int) -> Iterator[str]:
-    """Yield as many lines as the highest cell of a row has."""
-    wrapped = [wrap(cell, width) for cell, width in zip(row.cells, widths, strict=True)]
-    for index, texts in enumerate(zip_longest(*wrapped, fillvalue="")):
-        padded = [text.ljust(width) for text, width in zip(texts, widths, strict=True)]
-        coloured = [style(text) if text.strip() else text for style, text in zip(styles, padded, strict=True)]
-        left = row.margin if index == 0 else row.continuation_margin
-        yield (left.ljust(margin) + SEPARATOR.join(coloured)).rstrip()
+                options.append(((present_cost - cost(wider)) / more, wider))
+        saved, widths = max(options, key=lambda option: option[0])
+        if not saved:
+            return widths
 
 
 def wrap(text: str, width: int) -> list[str]:
-    """Split a text into lines of at most `width`.
-
-    Lines are broken at spaces, and words that are too long after `_`, `(`, `,` or `.`.
-    """
+    """Split a text into lines of at most `width`: at spaces, and in a word that is too long after `BREAKS_AFTER`."""
     lines = [""]
     for word in text.split(" "):
-        lines += _place_word(lines.pop(), word, width)
+        joined = f"{lines[-1]} {word}" if lines[-1] else word
+        if width_of(joined) <= width:
+            lines[-1] = joined
+        else:
+            first_free = len(lines) if lines[-1] else -1
+            lines[first_free:] = _pieces_of(word, width)
     return lines
 
 
-def _place_word(line: str, word: str, width: int) -> list[str]:
-    """Add a word to a line. Returns the resulting lines."""
-    joined = f"{line} {word}" if line else word
-    if len(joined) <= width:
-        return [joined]
-    done = [line] if line else []
-    while len(word) > width:
-        cut = max((index + 1 for index in range(width) if word[index] in BREAKS_AFTER), default=width)
-        done.append(word[:cut])
+def _pieces_of(word: str, width: int) -> Iterator[str]:
+    """The lines of a word that begins a line."""
+    while (fitting := _first_line(word, width)) != word:
+        cut = max(map(fitting.rfind, BREAKS_AFTER)) + 1 or len(fitting)
+        yield word[:cut]
         word = word[cut:]
-    return [*done, word]
+    yield word
+
+
+def _first_line(word: str, width: int) -> str:
+    """As much of a word as fits, and at least one character."""
+    if word.isascii():
+        return word[:width]
+    from rich.cells import chop_cells  # noqa: PLC0415 - most output does not need it
+
+    beginning = word[: 8 * width]  # enough for combining characters, and a huge word is not measured for each line
+    return next(filter(None, chop_cells(beginning, width, UNICODE_VERSION)), beginning)

@@ -14,6 +14,7 @@ from logproof.checkers.verify.results.coverage import Coverage, status_of
 from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.known_breaks import findings_of
 from logproof.reports.paragraphs import indented, text_width
+from logproof.reports.text_table import aligned
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS
 from logproof.specs.catalogue.findings import CURRENT_KAFKA
 from logproof.specs.catalogue.guarantees import AREAS, AREAS_IN_ORDER, KINDS, Clause, Kind
@@ -80,12 +81,6 @@ def columns_of(covered: Sequence[Coverage], results: Sequence[Result]) -> dict[s
 def first_cell(coverage: Coverage, results: Sequence[Result]) -> str:
     guarantee = coverage.guarantee
     return f"{guarantee.id:<{ID_WIDTH}}{verdict_word(coverage, results):<{VERDICT_WIDTH}}{guarantee.title}"
-
-
-def aligned(rows: Sequence[Sequence[str]]) -> Iterator[str]:
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    for row in rows:
-        yield "  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)).rstrip()
 
 
 def one_table(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:

@@ -26,6 +26,7 @@ from logproof.checkers.history.events.event_fields import field_of, int_field, s
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.history.events.history import NIL, NONE, EventType, Json, Kind
 from logproof.reports.history_clock import clock_of
+from logproof.reports.text_table import aligned
 
 PLACE = re.compile(r"(?P<file>.*)(?:, index |:)(?P<index>\d+)", re.DOTALL)
 """How evidence refers to an event in one of several files."""
@@ -94,8 +95,7 @@ def group_story(result: CheckResult, name: str, evidence: Evidence) -> list[Stor
 
 
 def story_lines(steps: list[StoryStep]) -> Iterator[str]:
-    margin = max((len(step.time) for step in steps), default=0)
-    return (f"{step.time.rjust(margin)}  {step.sentence}" for step in steps)
+    return aligned(((step.time, step.sentence) for step in steps), right=[0])
 
 
 def as_list(value: Json) -> list[Any]:

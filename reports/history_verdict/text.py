@@ -35,7 +35,7 @@ from logproof.reports.history_verdict.explanation import explain_cores
 from logproof.reports.history_verdict.group_story import group_story, story_lines
 from logproof.reports.history_verdict.json_form import losses_in
 from logproof.reports.loss_story import describe_groups, follow, headline
-from logproof.reports.text_table import wrap
+from logproof.reports.text_table import aligned, wrap
 
 SHOWN = 5
 """The number of pieces of evidence that are shown for each anomaly without --verbose."""
@@ -107,15 +107,8 @@ def describe_account(account: Account, *, everything: bool) -> Iterator[str]:
     """Yield the table with an empty line on both sides, and the sentences that go with it."""
     table = table_of(account, everything=everything)
     if table.rows:
-        rows = [[*map(printable, row)] for row in (table.headings, *table.rows)]
-        widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
         yield ""
-        for row in rows:
-            cells = zip(row, widths, strict=True)
-            yield "  " + "  ".join(
-                cell.ljust(width) if column < NAME_COLUMNS else cell.rjust(width)
-                for column, (cell, width) in enumerate(cells)
-            )
+        yield from aligned((table.headings, *table.rows), indent="  ", right=range(NAME_COLUMNS, len(table.headings)))
         if table.more:
             yield f"  and {quantity(table.more, 'more row')} (--verbose shows them)"
         yield ""

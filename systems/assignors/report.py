@@ -14,13 +14,13 @@ from logproof.checkers.assignors.result import AssignorResult, Refutation
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.model.group.assignors.assignment import Group, TopicPartition
+from logproof.reports.text_table import Row, aligned
 from logproof.systems.assignors.assumptions import ASSUMPTIONS
 from logproof.systems.assignors.plain_group import to_plain
 
 ROWS_MAX: Final = 20
 ROUNDS_MAX: Final = 4
 VERDICTS_IF_NOT_PROMISED: Final = {"holds": "kept", "violated": "not kept"}
-Row = Sequence[str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,14 +47,14 @@ class AssignorReport:
     def __str__(self) -> str:
         assumed = " and ".join(ASSUMPTIONS[name].sentence for name in self.result.assumptions)
         condition = f", if {assumed}" if assumed else ""
-        lines = [f"{self.result.verdict}: {self.result.name}{condition}", "", *table_lines(self._promises()), ""]
-        lines += table_lines(self._scope())
+        lines = [f"{self.result.verdict}: {self.result.name}{condition}", ""]
+        lines += [*aligned(self._promises(), indent="  "), "", *aligned(self._scope(), indent="  ")]
         if notes := self._notes():
             lines += ["", *notes]
         for exhibit in self._exhibits():
             lines += ["", exhibit.title, f"  The promise: {exhibit.statement}", f"  {exhibit.origin}"]
             lines += [f"    {number}. {line}" for number, line in enumerate(exhibit.story, 1)]
-            lines += ["", f"  {exhibit.topics}", *table_lines(exhibit.table), "", *exhibit.test.splitlines()]
+            lines += ["", f"  {exhibit.topics}", *aligned(exhibit.table, indent="  "), "", *exhibit.test.splitlines()]
         return "\n".join(map(printable, lines))
 
     def as_json(self) -> dict[str, Any]:
@@ -242,9 +242,3 @@ def table_of(refutation: Refutation) -> list[Row]:
 def list_partitions(partitions: Iterable[TopicPartition]) -> str:
     """Partitions in a cell of a table."""
     return shorten(" ".join(map(format_partition, partitions)), width=80, break_on_hyphens=False) or "-"
-
-
-def table_lines(rows: Sequence[Row]) -> list[str]:
-    """The lines of a table."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]

@@ -14,6 +14,7 @@ from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.runner import Result
+from logproof.reports.text_table import aligned
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.systems.blackbox.expected import NOT_CHECKED, PROTOCOL, RANDOM, TRACE, Entry, Expected, missing_entries
 from logproof.systems.blackbox.played import LAST_REQUEST, Played
@@ -40,9 +41,8 @@ VERDICTS: Final[Mapping[str, VerdictName]] = {"holds": "holds", "violated": "vio
 
 def story_lines(script: Script, story: Sequence[str]) -> Iterator[str]:
     """The steps, each with what has happened."""
-    width = max(len(str(step)) for step in script)
-    for number, (step, text) in enumerate(zip(script, story, strict=False), 1):
-        yield f"{number:4}. {step!s:{width}}  {text}".rstrip()
+    steps = enumerate(zip(script, story, strict=False), 1)
+    return aligned((f"{number:4}. {step}", text) for number, (step, text) in steps)
 
 
 def failure_lines(failure: Failure) -> Iterator[str]:

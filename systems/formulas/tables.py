@@ -10,7 +10,7 @@ from textwrap import fill
 
 from logproof.checkers.results.printable import printable
 from logproof.cli.report import Report, emit
-from logproof.reports.text_table import Row, lines_of, widths_of
+from logproof.reports.text_table import ruled_table
 
 WIDTH = 120
 Cell = str | int | float | bool | None
@@ -32,12 +32,9 @@ class Table:
 
     def lines(self, width: int) -> Iterator[str]:
         """The title and the table."""
-        cells = [Row(tuple(column.name for column in self.columns))]
-        cells += [
-            Row(tuple(column.format(cell) for column, cell in zip(self.columns, row, strict=True))) for row in self.rows
-        ]
+        body = ([column.format(cell) for column, cell in zip(self.columns, row, strict=True)] for row in self.rows)
         yield printable(self.title)
-        yield from lines_of(cells, widths_of(cells, width), [str] * len(self.columns))
+        yield from ruled_table([[column.name for column in self.columns], *body], width)
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import WORST_FIRST
 from logproof.reports.spec_proof import show_bounds
+from logproof.reports.text_table import aligned
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES
 from logproof.specs.contract_situations import SITUATIONS
 from logproof.systems.traces.contracts.coverage import NO_RULE
@@ -119,9 +120,7 @@ def table_lines(rows: Sequence[Row]) -> Iterator[str]:
     for row in rows:
         records = [record_text(row, offset) for offset in offsets]
         table.append([row.name, *records, row.status])
-    widths = [max(map(len, column)) for column in zip(*table, strict=True)]
-    for cells in table:
-        yield "  ".join(map(str.ljust, cells, widths)).rstrip()
+    return aligned(table)
 
 
 def scope_lines(result: SpecResult) -> Iterator[str]:

@@ -28,7 +28,7 @@ from logproof.checkers.verify.bug_table import injectable_bugs
 from logproof.cli.report import Report, emit, print_text
 from logproof.cli.simulate.schedules import WIDTH, check_counterexamples
 from logproof.model.cluster.switches import Switches
-from logproof.reports.text_table import Row, lines_of, widths_of
+from logproof.reports.text_table import header_lines, row_lines, ruled_table
 
 CHECKER_KINDS = {
     "spec": "the spec",
@@ -96,11 +96,7 @@ def run(arguments: Namespace) -> int:
 
 def lines_for(*cells: object) -> list[str]:
     """The lines of a row. Without cells, those of the table's header."""
-    styles = [str] * len(HEADINGS)
-    if not cells:
-        return lines_of([Row(HEADINGS)], WIDTHS, styles)
-    _headings, _rule, *lines = lines_of([Row(HEADINGS), Row(tuple(map(str, cells)))], WIDTHS, styles)
-    return lines
+    return [*row_lines([*map(str, cells)], WIDTHS)] if cells else header_lines(HEADINGS, WIDTHS)
 
 
 def find(bug: str, seeds: Sequence[int], events: int, budget: int) -> Found | None:
@@ -155,8 +151,7 @@ def check_bug(bug: str, seeds: Sequence[int]) -> CheckerFindings:
 
 
 def table(rows: Sequence[CheckerFindings], seeds: int) -> Iterator[str]:
-    cells = [Row(("bug", "the spec refuses", "clients see")), *map(Row, rows)]
-    yield from lines_of(cells, widths_of(cells, WIDTH), styles=[str] * len(CheckerFindings._fields))
+    yield from ruled_table([("bug", "the spec refuses", "clients see"), *rows], WIDTH)
     yield ""
     missed_by_spec = [bug for bug, spec, _ in rows if spec == NOTHING]
     missed_by_clients = [bug for bug, _, clients in rows if clients == NOTHING]

@@ -31,7 +31,7 @@ from logproof.cli.simulate.group_drawing import LETTERS, disturbances_of, draw, 
 from logproof.outer_tools import MODES, load
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.progress import status_line
-from logproof.reports.text_table import Row, lines_of, widths_of
+from logproof.reports.text_table import ruled_table
 
 SIZES: Final = (3, 10, 50)
 """The numbers of consumers that `protocols` compares. Each has two partitions."""
@@ -77,16 +77,11 @@ def lines(scenario: GroupRecipe, courses: Sequence[RebalanceResult], rows: Seque
     else:
         yield "There are too many consumers for a chart in text. --html FILE shows them all."
     yield ""
-    yield from table(rows, look.width)
+    yield from ruled_table(rows, look.width)
     yield from wrap(TIMES_NOTE, look.width)
     for course in courses:
         if course.uncommitted_ms() > 2 * course.settings.auto_commit_interval_ms:
             yield f"{course.protocol}: nobody could commit for {course.uncommitted_ms() / SECOND:.1f} s"
-
-
-def table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
-    cells = [Row(tuple(row)) for row in rows]
-    return lines_of(cells, widths_of(cells, width), [str] * len(rows[0]))
 
 
 def as_json(course: RebalanceResult) -> dict[str, object]:
@@ -118,7 +113,7 @@ def compare_protocols(arguments: Namespace) -> int:
     order_note = f"Each cell has the costs with {', '.join(protocols)}, in this order. Times are in seconds."
     rows = [("recipe", "consumers", *HEADINGS), *map(row_of, by_recipe, by_recipe.values())]
     report = Report(
-        lines=lambda: [*QUESTIONS[COMPARISON], order_note, TIMES_NOTE, "", *table(rows, width=200)],
+        lines=lambda: [*QUESTIONS[COMPARISON], order_note, TIMES_NOTE, "", *ruled_table(rows, width=200)],
         json=lambda: entries,
     )
     return emit(report, arguments)

@@ -23,7 +23,7 @@ from logproof.cli.report import Report, emit, print_text
 from logproof.cli.simulate.run_report import report_violation
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.reports.gallery import FOLDER
-from logproof.reports.text_table import Row, lines_of, widths_of
+from logproof.reports.text_table import ruled_table
 from logproof.specs.language.instance import at
 from logproof.specs.replication.small import messages as protocol
 
@@ -91,9 +91,8 @@ def is_as_expected(row: CheckedSchedule) -> bool:
 def table(rows: list[CheckedSchedule]) -> Iterator[str]:
     yield "Clusters with a known bug follow a counterexample of the spec with the same bug."
     yield ""
-    header = Row(("bug", "property that breaks", "steps", "first wrong step", "late", "what clients see"))
-    cells = [header, *(Row(cells_of(row)) for row in rows)]
-    yield from lines_of(cells, widths_of(cells, WIDTH), [str] * len(header.cells))
+    header = "bug", "property that breaks", "steps", "first wrong step", "late", "what clients see"
+    yield from ruled_table([header, *map(cells_of, rows)], WIDTH)
     yield ""
     yield "first wrong step: the one that the spec without the bug refuses"
     yield "late: how many events later the spec finds the bug in the cluster"

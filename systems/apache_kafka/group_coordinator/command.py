@@ -21,6 +21,7 @@ from logproof.checkers.search.survey import Survey
 from logproof.cli.options import add_number
 from logproof.cli.report import Report, emit
 from logproof.reports.progress import status_line
+from logproof.reports.text_table import aligned
 from logproof.specs.catalogue.known_bugs import KNOWN_BUGS
 from logproof.systems.apache_kafka.group_coordinator.checked_coordinator import CheckedCoordinator
 from logproof.systems.apache_kafka.group_coordinator.consumers import PARTITIONS, TOPIC
@@ -95,9 +96,7 @@ def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
     else:
         yield f"Apache Kafka {VERSION} can load it:"
     rows = [[str(group[name]) for name in COLUMNS] for group in contents.groups]
-    widths = [max(map(len, column)) for column in zip(COLUMNS, *rows, strict=True)]
-    for row in (COLUMNS, *rows):
-        yield "  " + "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip()
+    yield from aligned((COLUMNS, *rows), indent="  ")
 
 
 def run_seeds(arguments: Namespace) -> int:

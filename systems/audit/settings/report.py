@@ -8,8 +8,8 @@ from typing import Any, Final, NamedTuple
 
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
-from logproof.reports import text_table
 from logproof.reports.paragraphs import indented
+from logproof.reports.text_table import ruled_table
 from logproof.specs.catalogue.findings import FINDINGS
 from logproof.systems.audit.settings.audit import BY_SETTINGS, Assessment, Section, SettingsAudit
 from logproof.systems.audit.settings.clients import LIBRARIES, Client
@@ -225,9 +225,8 @@ def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
     sections = sections_to_show(result)
     for section in sections:
         body = [row_of(assessment, topics, result) for assessment, topics in section.topics.items()]
-        rows = [text_table.Row(cells) for cells in (HEADINGS, *body)]
         yield from ("", printable(title_of(section)))
-        yield from text_table.lines_of(rows, text_table.widths_of(rows, width), styles=[str] * len(HEADINGS))
+        yield from ruled_table([HEADINGS, *body], width)
         for assessment, topics in section.topics.items():
             yield from details_of(assessment, topics, section.client, width)
     if hidden := len(result.sections) - len(sections):
