@@ -6,6 +6,7 @@ from xml.etree.ElementTree import fromstring
 import pytest
 
 from logproof.cli.main import main
+from logproof.cli.old_reports import PLACEHOLDERS, UNFINISHED
 from logproof.systems.applications import command as app
 
 
@@ -27,7 +28,7 @@ def test_a_run_without_a_verdict_leaves_no_earlier_one(words, tmp_path, monkeypa
 
     monkeypatch.setattr(app, "run", interrupt)
     path = tmp_path / "report"
-    path.write_text("<p>holds</p>")
+    path.write_text(PLACEHOLDERS["--junit" if "junit" in words else "--html"].replace(UNFINISHED, "holds"))
     with suppress(SystemExit):
         assert main(words.replace("FILE", str(path)).split()) in (2, 130)
     assert "No verdict" in path.read_text()

@@ -153,7 +153,7 @@ def test_lost_write_has_no_verdict_if_the_last_message_was_never_read(history: R
 
 
 def test_a_history_that_cannot_be_saved_is_refused(history: RecordedHistory, tmp_path: Path) -> None:
-    with pytest.raises(UserError, match=r"missing/a.jsonl'\): can't be written: No such file"):
+    with pytest.raises(UserError, match=r"missing/a.jsonl: can't be written: there is no directory"):
         history.save(tmp_path / "missing" / "a.jsonl")
 
 

@@ -26,6 +26,8 @@ from tests.command_line import capture
 from tests.systems.toy_log import ToyLog
 
 CALM = ["--set", "subscribe_share=0", "--set", "clients=2", "--set", "faults=0"]
+EARLIER = '{"index":0,"time":0,"process":"a","type":"info","f":"crash"}\n'
+"""A history that logproof has written."""
 
 
 def nothing() -> None:
@@ -135,10 +137,10 @@ def test_a_recording_that_can_not_begin_leaves_what_was_there(tmp_path: Path, mo
     path, system = tmp_path / "h", ToyLog()
     monkeypatch.setattr(system, "prepare", raise_error)
     monkeypatch.setattr(record, "find_system", lambda _, **_options: SystemEntry(lambda: system, "a toy", nothing))
-    path.write_text("kept", encoding="utf-8")
+    path.write_text(EARLIER, encoding="utf-8")
     with pytest.raises(UserError, match=r"^it broke$"):
         call(record, "toy", "--out", str(path))
-    assert ("kept", [path]) == (path.read_text(), list(tmp_path.iterdir()))
+    assert (EARLIER, [path]) == (path.read_text(), list(tmp_path.iterdir()))
 
 
 @pytest.mark.parametrize("error", [UserError("it broke"), KeyboardInterrupt()])
@@ -148,14 +150,14 @@ def test_a_recording_that_breaks_off_says_what_there_is_of_it(
     path, system = tmp_path / "h", ToyLog()
     monkeypatch.setattr(system, "client", partial(raise_error, error))
     monkeypatch.setattr(record, "find_system", lambda _, **_options: SystemEntry(lambda: system, "a toy", nothing))
-    path.write_text("kept", encoding="utf-8")
+    path.write_text(EARLIER, encoding="utf-8")
     with pytest.raises(type(error)) as caught:
         call(record, "toy", "--out", str(path))
     left = f"what was recorded until then, events: 1, is in {path}.partial"
     reported = (str(caught.value), "") if isinstance(error, UserError) else ("", capsys.readouterr().err)
     expected = (f"it broke; {left}", "") if isinstance(error, UserError) else ("", f"logproof: {left}\n")
     assert reported == expected
-    assert ("kept", 1) == (path.read_text(), len(Path(f"{path}.partial").read_text().splitlines()))
+    assert (EARLIER, 1) == (path.read_text(), len(Path(f"{path}.partial").read_text().splitlines()))
 
 
 TOY = f"{Path(__file__).parents[1] / 'toy_log.py'}:ToyLog"

@@ -189,7 +189,7 @@ HALVED = replace(
 def test_compiled_code_maps_initial_states_as_plain_python_does(variant: str, wrong: int | None) -> None:
     instance = at(HALVED, variant)
     for found in (check_in_python(instance, HALVED.refines[0]), check_compiled(instance, 0)):
-        state: Any = found and found.trace.initial
+        state: Any = None if found is None else found.trace.initial
         assert (state and state.n) == wrong
         assert found is None or found.broken == "refines half"
 

@@ -247,8 +247,12 @@ class Player:
     def take(self, verb, *arguments):
         try:
             result = getattr(self, verb)(*arguments)
-        except (ValueError, TimeoutError) as error:
-            result = type(error).__name__
+        except TimeoutError:
+            result = "TimeoutError"
+        except ValueError:
+            result = "ValueError"
+            if self.kafka is None:
+                self.cluster.forget_impossible_actions()
         if verb in LONG_STEPS:
             self.wait(LONG_MS)
         else:

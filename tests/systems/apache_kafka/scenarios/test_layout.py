@@ -8,14 +8,14 @@ from zipfile import ZipFile
 import pytest
 
 from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
-from logproof.checkers.simulator.scripted.surroundings import OTHER_SYSTEM, setting
+from logproof.checkers.simulator.scripted.surroundings import ON_START, OTHER_SYSTEM, setting
 from logproof.simulator import HoldThread, Topic, start_cluster
 from logproof.systems.apache_kafka.scenarios.layout import Layout
 from logproof.systems.apache_kafka.scenarios.protocol import Codec, first_error
 
 
 def layout_of(*topics, release=(4, 4), **options):
-    with setting(OTHER_SYSTEM, lambda setup: Layout(setup, release)):
+    with setting(OTHER_SYSTEM, lambda setup: Layout(setup, release)), setting(ON_START, None):
         return start_cluster(*topics, **options)
 
 
