@@ -94,12 +94,12 @@ class SavedBugRun:
 
     def replay(self) -> Violation | None:
         """Replay the saved run, and return its violation of the property. Raises UserError if it no longer fits."""
-        node = read_json(self.path)
-        if has_choices(node):
-            saved = read_choices(node)
+        file = read_json(self.path)
+        if has_choices(file):
+            saved = read_choices(file)
             violation = saved.replay(fuzzer_of(saved)).violation
         else:
-            failure = read_run(node).replay()
+            failure = read_run(file).replay()
             violation = None if failure is None else failure.violation
         if violation is None or (violation.guarantee, violation.property) != (self.guarantee, self.breaks):
             return None
@@ -114,10 +114,10 @@ class SavedBugRun:
 
     def has_impossible_events(self) -> bool:
         """Whether the model refuses an event of the saved run. No change of a check can cause that."""
-        node = read_json(self.path)
+        file = read_json(self.path)
         try:
-            if not has_choices(node):
-                read_run(node).read_plan()
+            if not has_choices(file):
+                read_run(file).read_plan()
         except UserError:
             return True
         return False
@@ -133,11 +133,11 @@ class SavedBugRun:
 
     def repair_events(self) -> Rediscovery | None:
         """Adapt the saved events to the model, so that they violate the same property again."""
-        node = read_json(self.path)
-        if has_choices(node):
+        file = read_json(self.path)
+        if has_choices(file):
             return None
         try:
-            saved = read_run(node)
+            saved = read_run(file)
             plan = saved.read_plan(requires_all_steps=False)
         except UserError:
             return None
@@ -185,18 +185,19 @@ class SavedBugRun:
 
     def runs_to_try(self) -> Iterator[tuple[int, Subject, int]]:
         """Rounds, fuzzers and seeds. The seed that has found the bug before is first, and then fuzzers take turns."""
-        node = read_json(self.path)
+        file = read_json(self.path)
         names = [name for name, fuzzer in FUZZERS.items() if fuzzer.control == self.name]
         if self.name in PARTS:
             names += fuzzers_for(self.name)
-        if has_choices(node):
-            first = FUZZERS[read_choices(node).fuzzer.text()].with_bug(self.name)
-            yield 0, first, node.mapping()["seed"].integer()
+        if has_choices(file):
+            saved = read_choices(file)
+            first = FUZZERS[saved.fuzzer].with_bug(self.name)
+            yield 0, first, saved.seed
         else:
             options = RunOptions(PROFILES[self.name], bugs_of(self.name))
             first = FUZZERS[fuzzers_for(self.name)[0]].with_bug(self.name)
             first = replace(first, run=partial(run_preferring, self.breaks, options))
-            if (origin := read_run(node).origin) is not None:
+            if (origin := read_run(file).origin) is not None:
                 yield 0, first, origin.seed
         subjects = [first, *(FUZZERS[name].with_bug(self.name) for name in dict.fromkeys(names) if name != first.name)]
         for round_number in range(ROUNDS_MAX):

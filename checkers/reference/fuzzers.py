@@ -271,12 +271,13 @@ FUZZERS: Final[Mapping[str, Entry]] = by_name(TABLE)
 
 def fuzzer_of(saved: SavedChoices, table: Mapping[str, Entry] = FUZZERS) -> Subject:
     """The fuzzer that repeats a saved run. Raises UserError."""
-    if saved.fuzzer.text() not in table:
-        saved.fuzzer.refuse(f"must be one of {', '.join(table)}")
-    fuzzer = table[saved.fuzzer.text()]
-    bug = saved.options.fields(("bug",))["bug"]
-    if bug.value is None:
+    if saved.fuzzer not in table:
+        saved.file.refuse(f"must be one of {', '.join(table)}", "fuzzer")
+    fuzzer = table[saved.fuzzer]
+    bug = saved.read_option("bug", str | None)
+    if bug is None:
         return fuzzer.with_bug()
-    if bug.text() not in fuzzer.bugs:
-        bug.refuse(f"must be null, or a bug that {fuzzer.name} can inject; see `logproof bugs`")
-    return fuzzer.with_bug(bug.text())
+    if bug not in fuzzer.bugs:
+        requirement = f"must be null, or a bug that {fuzzer.name} can inject; see `logproof bugs`"
+        saved.file.refuse(requirement, "options", "bug")
+    return fuzzer.with_bug(bug)

@@ -6,38 +6,52 @@ Version 1 had no `fuzzer_version`. Version 2 did not say which logproof has writ
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass
 from functools import partial
 from operator import eq
 from pathlib import Path
-from typing import Final
+from typing import Annotated, Any, Final, Literal
+
+import msgspec
 
 from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.format_versions import WRITER, format_version, header
-from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.host.files.format_versions import WRITER, header, read_versioned
+from logproof.checkers.host.files.json_input import MAX_INTEGER, JsonFile, Text
 from logproof.checkers.search.one_property import looking_for
-from logproof.checkers.search.scripts import Script, choices_from_script, script_of
+from logproof.checkers.search.scripts import choices_from_script, script_of
 from logproof.checkers.search.seeds import FailingRun
 from logproof.checkers.search.subject import Outcome, Subject
 
 FORMAT: Final = "logproof-choices"
 VERSION: Final = 3
-COMMON_FIELDS: Final = "format", "version", "fuzzer", "options", "seed", "property", "violation", "story", "choices"
-FIELDS: Final = {1: COMMON_FIELDS, 2: (*COMMON_FIELDS, "fuzzer_version"), 3: (*COMMON_FIELDS, "fuzzer_version", WRITER)}
+Alternative = Annotated[int, msgspec.Meta(ge=0, le=MAX_INTEGER, description="an integer of at most 64 bits, 0 or more")]
 
 
-@dataclass(frozen=True, slots=True)
-class SavedChoices:
+class StoredChoices(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """The fields of a file."""
+
+    format: Literal["logproof-choices"]
+    version: int
+    logproof: str = ""
+    fuzzer: Text
+    fuzzer_version: Text = ""
+    options: dict[str, Any]
+    seed: int
+    broken: Text = msgspec.field(name="property")
+    violation: Any
+    story: tuple[Text, ...]
+    script: dict[str, list[Alternative]] = msgspec.field(name="choices")
+
+
+class SavedChoices(StoredChoices, frozen=True):
     """A file that `save` has written. Whoever knows the fuzzer of that name builds it from `options`."""
 
-    fuzzer: Node
-    options: Node
-    broken: str
-    """The name of the property."""
-    script: Script
-    story: tuple[str, ...]
-    fuzzer_version: str
-    """Empty if the file does not say."""
+    file: JsonFile
+
+    def read_option(self, name: str, kind: Any = Text) -> Any:
+        """One of the `options`. Raises UserError unless it is there, and of that type."""
+        if name not in self.options:
+            self.file.refuse(f"Object missing required field `{name}`", "options")
+        return self.file.read(kind, "options", name)
 
     def explain_pass(self, subject: Subject) -> str:
         """Why the run has no violation now."""
@@ -82,27 +96,14 @@ def to_json(fuzzer: Subject, failure: FailingRun) -> str:
     return f"{{\n{fields}\n}}\n"
 
 
-def has_choices(node: Node) -> bool:
+def has_choices(file: JsonFile) -> bool:
     """Whether a file claims to be of this format."""
-    return isinstance(node.value, dict) and node.value.get("format") == FORMAT
+    return isinstance(file.content, dict) and file.content.get("format") == FORMAT
 
 
-def read_choices(node: Node) -> SavedChoices:
-    """Read a saved run. Raises UserError, which shows the place, the value, and what is right."""
-    fields = node.fields(FIELDS[format_version(node, VERSION)])
-    fields["format"].require(FORMAT)
-    script = {label: list(map(read_alternative, taken.items())) for label, taken in fields["choices"].mapping().items()}
-    return SavedChoices(
-        fuzzer=fields["fuzzer"],
-        options=fields["options"],
-        broken=fields["property"].text(),
-        script=script,
-        story=tuple(line.text() for line in fields["story"].items()),
-        fuzzer_version=fields["fuzzer_version"].text() if "fuzzer_version" in fields else "",
-    )
-
-
-def read_alternative(node: Node) -> int:
-    if node.integer() < 0:
-        node.refuse("must be 0 or more")
-    return node.integer()
+def read_choices(file: JsonFile, fuzzer: str | None = None) -> SavedChoices:
+    """Read a saved run, which must be of `fuzzer` if that is given. Raises UserError."""
+    stored = read_versioned(file, StoredChoices, VERSION, added={"fuzzer_version": 2, WRITER: 3})
+    if fuzzer not in (None, stored.fuzzer):
+        file.refuse(f'must be "{fuzzer}"', "fuzzer")
+    return SavedChoices(file, **msgspec.structs.asdict(stored))

@@ -7,7 +7,7 @@ from functools import partial
 from shlex import quote
 
 from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.host.files.json_input import JsonFile
 from logproof.checkers.reference.fuzzers import fuzzer_of
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
@@ -28,26 +28,27 @@ REPLAY_COMMANDS = {
 """The fuzzers that run a user's code, each with the command that repeats its runs."""
 
 
-def replay_choices(node: Node, arguments: Namespace) -> int:
+def replay_choices(file: JsonFile, arguments: Namespace) -> int:
     """Returns 1 if the run has a violation, and otherwise 2."""
     for option in "itf", "save", "evidence":
         if getattr(arguments, option):
-            raise UserError(f"--{option}: needs the events of a cluster, and {node.file} has the choices of a fuzzer")
-    saved = read_choices(node)
-    if (command := REPLAY_COMMANDS.get(saved.fuzzer.text())) is not None:
-        story_to_draw(Outcome(), node, arguments)
-        return show_stored_story(saved, f"{node.file}: is a run of your own code; repeat it with {command}", arguments)
-    if saved.fuzzer.text().startswith("kafka-"):
+            raise UserError(f"--{option}: needs the events of a cluster, and {file.name} has the choices of a fuzzer")
+    saved = read_choices(file)
+    if (command := REPLAY_COMMANDS.get(saved.fuzzer)) is not None:
+        story_to_draw(Outcome(), file, arguments)
+        return show_stored_story(saved, f"{file.name}: is a run of your own code; repeat it with {command}", arguments)
+    if saved.fuzzer.startswith("kafka-"):
         with load(FORMATS["kafka-PART"])(saved, arguments.kafka) as subject:
-            return replay_subject(subject, saved, node, arguments)
-    return replay_subject(fuzzer_of(saved, SUBJECTS), saved, node, arguments)
+            return replay_subject(subject, saved, arguments)
+    return replay_subject(fuzzer_of(saved, SUBJECTS), saved, arguments)
 
 
-def replay_subject(subject: Subject, saved: SavedChoices, node: Node, arguments: Namespace) -> int:
+def replay_subject(subject: Subject, saved: SavedChoices, arguments: Namespace) -> int:
+    file = saved.file
     outcome = saved.replay(subject)
     violation = outcome.violation
     if violation is None:
-        reason = f"{node.file}: no longer applies: the run does not violate {saved.broken}"
+        reason = f"{file.name}: no longer applies: the run does not violate {saved.broken}"
         return show_stored_story(saved, f"{reason}; {saved.explain_pass(subject)}", arguments)
 
     if violation.property != saved.broken:
@@ -58,12 +59,12 @@ def replay_subject(subject: Subject, saved: SavedChoices, node: Node, arguments:
         return [*describe_violation(violation), "", *story]
 
     fields = {"verdict": "violated", "property": violation.property, "violation": violation.as_json()}
-    drawn = story_to_draw(outcome, node, arguments)
+    drawn = story_to_draw(outcome, file, arguments)
     report = Report(
         verdict="violated",
         lines=lines,
         json=lambda: {**fields, "story": list(outcome.story())},
-        page=None if drawn is None else partial(run_page, drawn, f"logproof replay {quote(str(node.file))}"),
+        page=None if drawn is None else partial(run_page, drawn, f"logproof replay {quote(str(file.name))}"),
     )
     code = emit(report, arguments)
     if drawn is not None and arguments.svg is not None:
@@ -73,14 +74,14 @@ def replay_subject(subject: Subject, saved: SavedChoices, node: Node, arguments:
     return code
 
 
-def story_to_draw(outcome: Outcome, node: Node, arguments: Namespace) -> Story | None:
+def story_to_draw(outcome: Outcome, file: JsonFile, arguments: Namespace) -> Story | None:
     """None unless --html or --svg asks for a drawing. Raises UserError if the run has none."""
     option = next((option for option in ("html", "svg") if getattr(arguments, option)), None)
     if option is None:
         return None
     story = outcome.narrate and outcome.narrate()
     if not isinstance(story, Story):
-        raise UserError(f"--{option}: needs the events of a cluster, or a component of the core; {node.file} has none")
+        raise UserError(f"--{option}: needs the events of a cluster, or a component of the core; {file.name} has none")
     return story
 
 

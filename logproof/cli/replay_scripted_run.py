@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from shlex import quote
 
 from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.host.files.json_input import JsonFile
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.search.story import describe_violation
@@ -20,12 +20,12 @@ from logproof.reports.pages.scripted_run_page import scripted_run_page, scripted
 from logproof.reports.run_story import story_as_json
 
 
-def replay_scripted_run(node: Node, arguments: Namespace) -> int:
+def replay_scripted_run(file: JsonFile, arguments: Namespace) -> int:
     """Returns 1 if the events violate a guarantee, and otherwise 2: the test's assertions are not in the file."""
     for option in ("itf", "evidence", "pdb", "save"):
         if getattr(arguments, option):
             raise UserError(f"--{option}: {arguments.file} is the run of a test, which takes only --html and --svg")
-    saved = read_scripted_run(node)
+    saved = read_scripted_run(file)
     run = tell_whole_run(saved.plan, saved.calls)
     violation = run.violation
     verdict: VerdictName = "unknown" if violation is None else "violated"

@@ -6,30 +6,30 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.host.files.json_input import JsonFile
 from logproof.checkers.results.printable import printable
 from logproof.cli.report import Report
 
 
-def stored_file_report(node: Node, reason: str) -> Report:
+def stored_file_report(file: JsonFile, reason: str) -> Report:
     """The report without a verdict. Its text is the content of the file, and the caller prints the reason below it."""
     return Report(
         verdict="unknown",
-        lines=lambda: map(printable, (f"{node.file} has:", *field_lines(node.mapping(), "  "), "")),
-        json=lambda: {"verdict": "unknown", "reason": reason, "stored": node.value},
+        lines=lambda: map(printable, (f"{file.name} has:", *field_lines(file.content, "  "), "")),
+        json=lambda: {"verdict": "unknown", "reason": reason, "stored": file.content},
     )
 
 
-def field_lines(fields: Mapping[str, Node], indent: str) -> Iterator[str]:
+def field_lines(fields: Mapping[str, Any], indent: str) -> Iterator[str]:
     """A line for each field. Each step or event has a line with its index, by which messages name it."""
-    for name, node in fields.items():
-        if is_sequence(node.value):
-            yield from (f"{indent}{name}[{index}]: {as_text(item.value)}" for index, item in enumerate(node.items()))
-        elif isinstance(node.value, dict) and any(map(is_sequence, node.value.values())):
+    for name, value in fields.items():
+        if is_sequence(value):
+            yield from (f"{indent}{name}[{index}]: {as_text(item)}" for index, item in enumerate(value))
+        elif isinstance(value, dict) and any(map(is_sequence, value.values())):
             yield f"{indent}{name}:"
-            yield from field_lines(node.mapping(), f"{indent}  ")
+            yield from field_lines(value, f"{indent}  ")
         else:
-            yield f"{indent}{name}: {as_text(node.value)}"
+            yield f"{indent}{name}: {as_text(value)}"
 
 
 def is_sequence(value: Any) -> bool:

@@ -12,6 +12,7 @@ from typing import Final
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.files.atomic_write import explained_errors, write_atomically
+from logproof.checkers.host.files.json_input import Text
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.fault_sequences import describe_bounds
@@ -203,15 +204,12 @@ def saved_subject(saved: SavedChoices, kafka: str | None) -> Iterator[Subject]:
     A file never names the code that runs: a folder must be given again. Raises UserError.
     """
     parts = list_parts(FOLDER)
-    part = parts.get(saved.fuzzer.text().removeprefix(PREFIX))
+    part = parts.get(saved.fuzzer.removeprefix(PREFIX))
     if part is None:
-        saved.fuzzer.refuse(f"must be one of {', '.join(PREFIX + name for name in parts)}")
-    options = saved.options.fields(("kafka", "finding"))
-    if kafka is None:
-        kafka = options["kafka"].text()
-        if not VERSION_PATTERN.fullmatch(kafka):
-            options["kafka"].refuse("the run is of the build in a folder; name a build with --kafka")
-    finding = None if options["finding"].value is None else options["finding"].text()
-    build = find_build(kafka)
+        saved.file.refuse(f"must be one of {', '.join(PREFIX + name for name in parts)}", "fuzzer")
+    if kafka is None and not VERSION_PATTERN.fullmatch(saved.read_option("kafka")):
+        saved.file.refuse("the run is of the build in a folder; name a build with --kafka", "options", "kafka")
+    finding = saved.read_option("finding", Text | None)
+    build = find_build(saved.read_option("kafka") if kafka is None else kafka)
     with part.start(build) as run:
         yield subject_of(part, build, run, FailureKind(guarantee="", property=saved.broken, finding=finding))

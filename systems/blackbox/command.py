@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from typing import NamedTuple
 
 from logproof.checkers.host.files.atomic_write import explained_errors, write_atomically
-from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.host.files.json_input import JsonFile
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.verify.results.coverage import Coverage, overall_verdict
@@ -209,16 +209,16 @@ def text_lines(checked: Checked, *, everything: bool) -> Iterator[str]:
     yield from ("", *reported.summary_lines(checked.verdicts, checked.expected))
 
 
-def replay_script(node: Node, arguments: Namespace) -> int:
+def replay_script(file: JsonFile, arguments: Namespace) -> int:
     """Returns 1 if the script violates a property, 0 if all its steps are right, and otherwise 2."""
-    saved = read_script(node)
+    saved = read_script(file)
     for name in ("spec", "html", "svg", "itf", "evidence", "save", "pdb"):
         if getattr(arguments, name):
             raise UserError(f"--{name} is not for a script of a broker")
     with running(arguments, saved.nodes) as runner:
         if refusal := obstacle(runner, saved.script):
             _, reason = refusal
-            raise UserError(f"{node.file}: can't be played: {reason}")
+            raise UserError(f"{file.name}: can't be played: {reason}")
         results = runner.play([saved.script] * REPEATS + other_endings(saved.script))
     return emit(report_of_replay(runs_that_count(results[:REPEATS], results[REPEATS:])), arguments)
 

@@ -11,8 +11,10 @@ import re
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from logproof.checkers.host.files.format_versions import WRITER, format_version
-from logproof.checkers.host.files.json_input import Node
+import msgspec
+
+from logproof.checkers.host.files.format_versions import WRITER, read_versioned
+from logproof.checkers.host.files.json_input import Integer, JsonFile, Text
 from logproof.version import __version__
 
 KIND = "broker"
@@ -174,21 +176,29 @@ class SavedScript(NamedTuple):
         return json.dumps(head | run | {"steps": list(map(str, self.script))}, indent=1).encode() + b"\n"
 
 
-def read_script(node: Node) -> SavedScript:
+class StoredScript(msgspec.Struct, forbid_unknown_fields=True):
+    """The fields of a file."""
+
+    kind: str
+    version: int
+    steps: list[str]
+    logproof: str = ""
+    guarantee: Text = ""
+    property: Text = ""
+    nodes: Integer = 1
+
+
+def read_script(file: JsonFile) -> SavedScript:
     """The script in a file. Raises UserError."""
-    members = node.mapping()
-    if "kind" not in members or members["kind"].value != KIND:
-        node.refuse("is no script that `verify --start` has saved, so it can't be played on a broker")
-    format_version(node, FORMAT_VERSION)
-    fields = node.fields(("kind", "version", "steps"), (WRITER, "guarantee", "property", "nodes"))
+    if file.read(dict).get("kind") != KIND:
+        file.refuse("is no script that `verify --start` has saved, so it can't be played on a broker")
+    stored = read_versioned(file, StoredScript, FORMAT_VERSION, added={})
+    if not 0 < len(stored.steps) <= STEPS_MAX:
+        file.refuse(f"must have 1 to {STEPS_MAX} steps", "steps")
     steps = []
-    items = fields["steps"].items()
-    if not 0 < len(items) <= STEPS_MAX:
-        fields["steps"].refuse(f"must have 1 to {STEPS_MAX} steps")
-    for item in items:
+    for index, text in enumerate(stored.steps):
         try:
-            steps.append(parse_step(item.text()))
+            steps.append(parse_step(text))
         except ValueError as error:
-            item.refuse(str(error))
-    guarantee, name = (fields[key].text() if key in fields else "" for key in ("guarantee", "property"))
-    return SavedScript(tuple(steps), guarantee, name, fields["nodes"].integer() if "nodes" in fields else 1)
+            file.refuse(str(error), "steps", index)
+    return SavedScript(tuple(steps), stored.guarantee, stored.property, stored.nodes)

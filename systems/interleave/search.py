@@ -269,13 +269,11 @@ class Search:
     def replay(self, path: Path) -> None:
         """Repeat a saved run of this test. If it passes, changed code may just need other choices to fail."""
         __tracebackhide__ = True
-        saved = read_choices(read_json(path))
-        saved.fuzzer.require(FUZZER)
-        options = saved.options.fields(("test", "steps"))
-        if options["test"].value != self.item.nodeid:
+        saved = read_choices(read_json(path), FUZZER)
+        if saved.read_option("test", str) != self.item.nodeid:
             return
         saved.replay(self.fuzzer)
-        is_same = digest_of(self.latest.steps) == options["steps"].text()
+        is_same = digest_of(self.latest.steps) == saved.read_option("steps")
         if self.latest.error is not None:
             how = "exactly as before" if is_same else "with other steps, since the code or PYTHONHASHSEED has changed"
             self.fail(f"The saved run fails, {how}:", path)

@@ -5,13 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
-from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language import SpecError
 from logproof.version import __version__
 
+if TYPE_CHECKING:  # `explore` starts without msgspec
+    from logproof.checkers.host.files.json_input import JsonFile
+
+T = TypeVar("T")
 Release = tuple[int, int]
 """The first two numbers of a version of logproof."""
 WRITER: Final = "logproof"
@@ -36,23 +39,25 @@ def header(format_name: str, version: int) -> dict[str, object]:
     return {"format": format_name, "version": version, WRITER: __version__}
 
 
-def format_version(node: Node, newest: int) -> int:
-    """The version whose fields a file must have. Raises UserError if this logproof does not know it."""
-    version = node.mapping().get("version")
-    if version is None:
-        return newest  # the check of the fields says that it is missing
-    if version.integer() > newest:
-        version.refuse(f"a newer logproof has written this file; this one reads versions up to {newest}")
-    if version.integer() < 1:
-        version.refuse(f"must be from 1 to {newest}")
-    return version.integer()
+def read_versioned(file: JsonFile, kind: type[T], newest: int, added: Mapping[str, int]) -> T:
+    """A file as a struct. `added` has the version from which each later field is required. Raises UserError."""
+    fields = file.read(dict)
+    version = file.read(int, "version") if "version" in fields else 1  # the struct says that it is missing
+    if version > newest:
+        file.refuse(f"a newer logproof has written this file; this one reads versions up to {newest}", "version")
+    if version < 1:
+        file.refuse(f"must be from 1 to {newest}", "version")
+    for name, first_version in added.items():
+        if version >= first_version and name not in fields:
+            file.refuse(f"Object missing required field `{name}`")
+    return file.read(kind)
 
 
-def release_of(fields: Mapping[str, Node]) -> Release | None:
+def release_of(file: JsonFile) -> Release | None:
     """The release that has written a file, or None if the file does not say."""
-    if WRITER not in fields:
+    if WRITER not in file.content:
         return None
-    numbers = re.match(r"([0-9]{1,9})\.([0-9]{1,9})\b", fields[WRITER].text())
+    numbers = re.match(r"([0-9]{1,9})\.([0-9]{1,9})\b", file.read(str, WRITER))
     if numbers is None:
-        fields[WRITER].refuse(f'must be a version of logproof, such as "{__version__}"')
+        file.refuse(f'must be a version of logproof, such as "{__version__}"', WRITER)
     return int(numbers[1]), int(numbers[2])

@@ -1,7 +1,7 @@
 """JSON input that is not trusted: its size is limited, every field is checked, and every error shows the place.
 
-A `Node` is a value together with its file and its place in it, such as `steps[3].parameters.leader`. Code that finds a
-wrong value calls `refuse`, and the message shows the place, the value, and what would be right.
+msgspec checks a file against a struct. A place is a sequence of keys and indexes, which a message shows as
+`steps[3].parameters.leader`, with the value and what would be right.
 
 Source: RFC 8259. Python's parser accepts repeated keys, NaN and Infinity; this module refuses them.
 """
@@ -10,11 +10,17 @@ from __future__ import annotations
 
 import json
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
-from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable
+from enum import EnumType
+from functools import reduce
+from operator import getitem
 from pathlib import Path
-from typing import NoReturn
+from types import NoneType, UnionType
+from typing import Annotated, Any, Literal, NamedTuple, NoReturn, TypeVar, Union, cast, get_args, get_origin
 
+import msgspec
+
+from logproof.checkers.results.printable import UNPRINTABLE, printable
 from logproof.checkers.results.verdict import UserError
 
 MAX_BYTES = 64 << 20
@@ -22,69 +28,71 @@ MAX_VALUE_LENGTH = 60
 MAX_INTEGER = (1 << 63) - 1
 NESTING_MAX = 64
 """The largest depth of nested lists and objects in an event."""
+PRINTABLE_LINES = rf"(?s)\A(?!.*(?!\n){UNPRINTABLE.pattern})"
+KINDS = {bool: "true or false", int: "an integer", str: "a string", dict: "an object", list: "an array"}
+KINDS[tuple] = KINDS[list]
+
+Integer = Annotated[int, msgspec.Meta(ge=-MAX_INTEGER, le=MAX_INTEGER, description="an integer of at most 64 bits")]
+Text = Annotated[str, msgspec.Meta(pattern=PRINTABLE_LINES, description="a string of printable characters")]
+"""It may have newlines, and is safe to show on a terminal."""
+Key = str | int
+T = TypeVar("T")
 
 
-@dataclass(frozen=True, slots=True)
-class Node:
-    """A JSON value, its file, and its place in the file ("" for the whole file)."""
+class JsonFile(NamedTuple):
+    """The name of a file, for messages, and the JSON value in it."""
 
-    value: object
-    file: str
-    place: str = ""
+    name: str
+    content: Any
 
-    def refuse(self, requirement: str) -> NoReturn:
-        """Raise UserError with the place, the value, and what would be right."""
-        if not self.place:
-            raise UserError(f"{self.file}: {requirement}")
-        raise UserError(f"{self.file}: {self.place} = {shorten_value(self.value)}: {requirement}")
+    def read(self, kind: type[T], *place: Key) -> T:
+        """The value at a place, as a type that msgspec knows. Raises UserError."""
+        value = reduce(getitem, place, self.content)
+        try:
+            return msgspec.convert(value, kind)
+        except (msgspec.ValidationError, UnicodeError) as error:
+            problem = printable(error)
+        # msgspec names neither the key in a dict nor the right values, so look for the innermost wrong member.
+        if get_origin(kind) in (Union, UnionType) and get_args(kind)[1] in (NoneType, msgspec.UnsetType):
+            return self.read(cast("type[T]", get_args(kind)[0]), *place)
+        members = member_types(kind, value)
+        if members is None:
+            self.refuse(requirement_of(kind) or problem, *place)
+        for key in value if isinstance(value, dict) else members:
+            if key in members:
+                self.read(members[key], *place, key)
+            elif "unknown field" in problem:
+                self.refuse(f"unknown field; the fields are {', '.join(map(str, members))}", *place, key)
+        return self.refuse(problem, *place)
 
-    def fields(self, required: Sequence[str], optional: Collection[str] = ()) -> dict[str, Node]:
-        """The fields of an object, which must have all required fields and no unknown ones."""
-        members = self.mapping()
-        for name in required:
-            if name not in members:
-                self._refuse_object(f"lacks the field {json.dumps(name)}")
-        for name, node in members.items():
-            if name not in required and name not in optional:
-                node.refuse(f"unknown field; the fields are {', '.join((*required, *sorted(optional)))}")
-        return members
+    def refuse(self, requirement: str, *place: Key) -> NoReturn:
+        """Raise UserError with the place, its value, and what would be right."""
+        if not place:
+            raise UserError(f"{self.name}: {requirement}")
+        keys = (f".{key}" if str(key).isidentifier() else f"[{shorten_value(key)}]" for key in place)
+        value = shorten_value(reduce(getitem, place, self.content))
+        raise UserError(f"{self.name}: {''.join(keys).removeprefix('.')} = {value}: {requirement}")
 
-    def _refuse_object(self, problem: str) -> NoReturn:
-        raise UserError(f"{self.file}: {self.place or 'the object'} {problem}")
 
-    def mapping(self) -> dict[str, Node]:
-        """The fields of an object with any names."""
-        if not isinstance(self.value, dict):
-            self.refuse("must be an object")
-        return {key: Node(value, self.file, self._below(key)) for key, value in self.value.items()}
+def member_types(kind: Any, value: object) -> dict[Key, Any] | None:
+    """The type for each key or index of a value. None unless both it and `kind` are objects, or both arrays."""
+    if isinstance(value, list) and get_origin(kind) in (list, tuple):
+        return dict.fromkeys(range(len(value)), get_args(kind)[0])
+    if isinstance(value, dict) and get_origin(kind) is dict:
+        return dict.fromkeys(value, get_args(kind)[1])
+    if isinstance(value, dict) and hasattr(kind, "__struct_fields__"):
+        return {field.encode_name: field.type for field in msgspec.structs.fields(kind)}
+    return None
 
-    def _below(self, key: str) -> str:
-        if not key.isidentifier():
-            return f"{self.place}[{shorten_value(key)}]"
-        return f"{self.place}.{key}" if self.place else key
 
-    def items(self) -> list[Node]:
-        """The elements of an array."""
-        if not isinstance(self.value, list):
-            self.refuse("must be an array")
-        return [Node(value, self.file, f"{self.place}[{index}]") for index, value in enumerate(self.value)]
-
-    def integer(self) -> int:
-        """An integer of at most 64 bits. A bool and 1.0 are refused."""
-        if isinstance(self.value, bool) or not isinstance(self.value, int) or abs(self.value) > MAX_INTEGER:
-            self.refuse("must be an integer of at most 64 bits")
-        return self.value
-
-    def text(self) -> str:
-        """A string of printable characters, spaces and newlines, which is safe to show on a terminal."""
-        if not isinstance(self.value, str) or not self.value.replace("\n", "").isprintable():
-            self.refuse("must be a string of printable characters")
-        return self.value
-
-    def require(self, right: object) -> None:
-        """Refuse every value except one."""
-        if type(self.value) is not type(right) or self.value != right:
-            self.refuse(f"must be {json.dumps(right)}")
+def requirement_of(kind: Any) -> str | None:
+    """What a value of a type must be. None leaves that to the message of msgspec."""
+    origin = dict if hasattr(kind, "__struct_fields__") else get_origin(kind) or kind
+    if origin is Literal or isinstance(kind, EnumType):
+        choices = get_args(kind) or [member.value for member in kind]
+        return f'must be "{choices[0]}"' if len(choices) == 1 else f"must be one of {', '.join(map(str, choices))}"
+    wanted = kind.__metadata__[-1].description if origin is Annotated else KINDS.get(origin)
+    return wanted and f"must be {wanted}"
 
 
 def shorten_value(value: object) -> str:
@@ -96,7 +104,7 @@ def shorten_value(value: object) -> str:
     return text if len(text) <= MAX_VALUE_LENGTH else f"{text[:MAX_VALUE_LENGTH]}..."
 
 
-def read_json(path: Path) -> Node:
+def read_json(path: Path) -> JsonFile:
     """Read a JSON file. Raises UserError with the file, line and column."""
     try:
         with path.open("rb") as file:
@@ -108,7 +116,7 @@ def read_json(path: Path) -> Node:
     return parse_json(data, str(path))
 
 
-def parse_json(data: bytes, file: str) -> Node:
+def parse_json(data: bytes, file: str) -> JsonFile:
     """Parse JSON. `file` is the name in error messages."""
     encoding = "UTF-16" if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else "UTF-8"
     try:
@@ -116,7 +124,7 @@ def parse_json(data: bytes, file: str) -> Node:
     except UnicodeDecodeError as error:
         raise UserError(f"{file}: byte {error.start} is not {encoding}; save the file as UTF-8") from error
     try:
-        return Node(json.loads(text, object_pairs_hook=_object, parse_constant=_refuse_constant), file)
+        return JsonFile(file, json.loads(text, object_pairs_hook=_object, parse_constant=_refuse_constant))
     except json.JSONDecodeError as error:
         raise UserError(f"{file}, line {error.lineno}, column {error.colno}: is not JSON: {error.msg}") from error
     except RecursionError as error:

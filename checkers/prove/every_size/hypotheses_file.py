@@ -20,7 +20,7 @@ def read_hypotheses(file: Path) -> Hypotheses:
     """The entries of a file, which need not exist yet. Raises UserError if it has anything else."""
     if not file.exists():
         return {}
-    return {key: tuple(name.text() for name in names.items()) for key, names in read_json(file).mapping().items()}
+    return read_json(file).read(Hypotheses)
 
 
 def write_table(file: Path, table: Mapping[str, object]) -> None:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import msgspec
 
-from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.host.files.json_input import Integer, JsonFile
 from logproof.checkers.simulator.plan import PlannedEvent, Settles
 from logproof.model.client.events import ClientEvent
 from logproof.model.cluster.events import BrokerEvent, ClusterEvent, PartitionEvent
@@ -39,23 +39,32 @@ def step_as_json(step: PlannedEvent) -> dict[str, Any]:
     return {**msgspec.to_builtins(step.event), "at": step.at, **settles}
 
 
-def read_step(node: Node) -> PlannedEvent:
-    """A step. Raises UserError."""
-    members = node.mapping()
-    if "event" not in members or "at" not in members:
-        node.refuse('must have "event" and "at"')
-    if members["event"].text() not in kinds():
-        members["event"].refuse("is not an event of the cluster")
-    if "settles" in members and members["settles"].text() not in SETTLES:
-        members["settles"].refuse(f"must be one of {', '.join(SETTLES)}")
-    settles = SETTLES[members["settles"].text()] if "settles" in members else Settles.NOTHING
-    fields = {name: field.value for name, field in members.items() if name not in ("at", "settles")}
+class StoredStep(msgspec.Struct):
+    """The fields that a step has besides those of its event."""
+
+    event: str
+    at: Integer
+    settles: str = "nothing"
+
+
+def read_steps(file: JsonFile) -> tuple[PlannedEvent, ...]:
+    """The `events` of a file. Raises UserError."""
+    steps = file.read(list[StoredStep], "events")
+    return tuple(read_step(step, file, index) for index, step in enumerate(steps))
+
+
+def read_step(step: StoredStep, file: JsonFile, index: int) -> PlannedEvent:
+    if step.event not in kinds():
+        file.refuse("is not an event of the cluster", "events", index, "event")
+    if step.settles not in SETTLES:
+        file.refuse(f"must be one of {', '.join(SETTLES)}", "events", index, "settles")
+    fields = {name: value for name, value in file.content["events"][index].items() if name not in ("at", "settles")}
     try:
-        event = msgspec.convert(fields, kinds()[members["event"].text()])
+        event = msgspec.convert(fields, kinds()[step.event])
         if isinstance(event, OutsideRequest):
             if event.kind not in REQUEST_TYPES:
-                members["kind"].refuse("must be a type of request, such as ProduceRequest")
+                file.refuse("must be a type of request, such as ProduceRequest", "events", index, "kind")
             event = OutsideRequest.of(event.broker, event.correlation_id, event.request)
     except msgspec.DecodeError as error:
-        node.refuse(str(error))
-    return PlannedEvent(event, members["at"].integer(), settles)
+        file.refuse(str(error), "events", index)
+    return PlannedEvent(event, step.at, SETTLES[step.settles])

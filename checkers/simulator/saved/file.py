@@ -15,18 +15,20 @@ from __future__ import annotations
 import json
 from dataclasses import asdict, replace
 from pathlib import Path
-from typing import Final, NamedTuple, get_args
+from typing import Any, Final, Literal
+
+import msgspec
 
 from logproof.checkers.counterexample import file_format
 from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.format_versions import WRITER, fitting_today, format_version, header
-from logproof.checkers.host.files.json_input import Node, read_json
+from logproof.checkers.host.files.format_versions import WRITER, fitting_today, header, read_versioned
+from logproof.checkers.host.files.json_input import Integer, JsonFile, Text, read_json
 from logproof.checkers.results.violation import CheckKind
 from logproof.checkers.simulator.bugs import KNOWN_RUNS, OF_FUZZERS
 from logproof.checkers.simulator.plan import Plan, Replay
 from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Phase, Search, checks_for
 from logproof.checkers.simulator.saved import first_cluster
-from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_step, step_as_json
+from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_steps, step_as_json
 from logproof.checkers.simulator.saved.evidence import evidence_of
 from logproof.checkers.simulator.saved.old_properties import RETIRED, SPLIT_OFF, current_property
 from logproof.checkers.simulator.saved.settings import read_quorum, read_system
@@ -38,66 +40,64 @@ VERSION: Final = 6
 CLUSTER_VERSION: Final = 2
 """Raise it when saved settings or events would mean something else. Files of version 1 are of cluster version 1."""
 KIND: Final = "cluster"
-CHECKER_KINDS: Final = (*get_args(CheckKind), "quorum")
-COMMON_FIELDS: Final = "format", "version", "kind", "verdict", "judge", "property", "settings", "events"
-FIELDS: Final = {
-    1: (*COMMON_FIELDS, "clients"),
-    2: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history"),
-    3: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation"),
-    4: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation", "checks"),
-    5: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation", "checks"),
-    6: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation", "checks", WRITER),
-}
-"""The fields that a file of each version must have."""
+ADDED_IN = {"cluster_version": 2, "origin": 2, "trace": 2, "history": 2, "violation": 3, "checks": 4, WRITER: 6}
 
 
-class Origin(NamedTuple):
+class Origin(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename={"bug": "mutant"}):
     """The options of `logproof simulate` that gave the run before it was shrunk."""
 
     seed: int
-    events: int
-    bug: str | None
-    recipe: str | None
-    subject: str = "cluster"
-    set: tuple[str, ...] = ()
+    events: Integer
+    bug: Text | None
+    recipe: Text | None
+    subject: Text = "cluster"
+    set: tuple[Text, ...] = ()
 
 
-REQUIRED_ORIGIN_KEYS: Final = "seed", "events", "mutant", "recipe"
-OPTIONAL_ORIGIN_KEYS: Final = "subject", "set"
-ORIGIN_KEYS: Final = *REQUIRED_ORIGIN_KEYS, *OPTIONAL_ORIGIN_KEYS
-"""The keys under which a file has the fields of `Origin`."""
+class StoredRun(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """The fields of a file. The settings, the events and the evidence are read when they are needed."""
+
+    format: str
+    version: int
+    logproof: str = ""
+    kind: Literal["cluster"]
+    verdict: Literal["violated"]
+    checker: Literal[CheckKind, "quorum"] = msgspec.field(name="judge")
+    broken: Text = msgspec.field(name="property")
+    violation: Any = None
+    checks: Literal["all", "brokers"] = "all"
+    origin: Origin | None = None
+    cluster_version: int = 1
+    settings: dict[str, Any]
+    clients: Any = None
+    missing: tuple[Integer, ...] = ()
+    events: list[Any]
+    trace: Any = None
+    history: Any = None
 
 
-class SavedRun(NamedTuple):
+class SavedRun(StoredRun, frozen=True):
     """What can be read of a file without knowing the cluster that wrote it."""
 
-    checker: str
-    broken: str
-    """The name of the property."""
-    missing: tuple[int, ...]
-    origin: Origin | None
-    cluster_version: int
-    fields: dict[str, Node]
+    file: JsonFile
 
     @fitting_today()
     def read_plan(self, *, requires_all_steps: bool = True) -> Plan:
         """The run, if its cluster version is the current one or the first. Raises DoesNotFit."""
-        fields = self.fields
-        settings = self.fields["settings"]
         if self.cluster_version == 1:
-            return first_cluster.translate(fields, is_quorum=self.checker == "quorum")
-        system = read_system(settings) if "cluster" in settings.mapping() else read_quorum(settings)
-        plan = Plan(system, tuple(map(read_step, fields["events"].items())))
+            return first_cluster.translate(self.file, is_quorum=self.checker == "quorum")
+        system = read_system(self.file) if "cluster" in self.settings else read_quorum(self.file, "settings")
+        plan = Plan(system, read_steps(self.file))
         if not requires_all_steps:
             return plan
         replay = Replay(Simulation(Scenario(system, checks=())).state)
-        for event_node, step in zip(fields["events"].items(), plan.steps, strict=True):
+        for index, step in enumerate(plan.steps):
             if not replay.take(step):
-                event_node.refuse(IMPOSSIBLE)
+                self.file.refuse(IMPOSSIBLE, "events", index)
             if (error := replay.run.scheduler.error) is not None:
                 # The event may name something that doesn't exist. But a run may also end in an exception.
                 if not isinstance(error, ValueError) and not self.ends_in_violation(plan, len(replay.steps)):
-                    event_node.refuse(IMPOSSIBLE)
+                    self.file.refuse(IMPOSSIBLE, "events", index)
                 break
         return plan
 
@@ -110,9 +110,9 @@ class SavedRun(NamedTuple):
         """What to look for in its events. What a retired rule has found, any check may find now."""
         is_retired = self.broken in RETIRED
         name = "" if is_retired else self.broken
-        if "checks" in self.fields and self.fields["checks"].value == "brokers":
+        if self.checks == "brokers":
             return Search(name, phases=(Phase.AT_AN_EVENT,), checks=BROKER_CHECKS)
-        healing_events = HEALING_EVENTS if self.fields["version"].integer() < 3 else None
+        healing_events = HEALING_EVENTS if self.version < 3 else None
         checks = ALL_CHECKS if is_retired else checks_for(self.checker)
         return Search(name, self.missing, checks=checks, healing_events=healing_events)
 
@@ -149,7 +149,7 @@ def to_json(failure: Failure, origin: Origin | None = None) -> str:
         "property": violation.property,
         "violation": violation.as_json(),
         "checks": "brokers" if failure.simulation.scenario.checks == BROKER_CHECKS else "all",
-        "origin": None if origin is None else dict(zip(ORIGIN_KEYS, origin, strict=True)),
+        "origin": msgspec.to_builtins(origin),
         "cluster_version": CLUSTER_VERSION,
         "settings": asdict(failure.plan.system),
         "missing": violation.missing,
@@ -174,40 +174,15 @@ def lay_out(value: object, indent: str = "") -> str:
 # ------------------------------------------------------------------------------------------------------------- reading
 
 
-def read_run(node: Node) -> SavedRun:
+def read_run(file: JsonFile) -> SavedRun:
     """A file of any version. Raises UserError, which shows the place, the value, and what is right."""
-    version = format_version(node, VERSION)
-    is_version_1 = version == 1
-    optional_fields = ("missing",) if is_version_1 else ("missing", "clients")
-    fields = node.fields(FIELDS[version], optional_fields)
-    fields["format"].require(file_format.FORMAT if is_version_1 else FORMAT)
-    fields["kind"].require(KIND)
-    fields["verdict"].require("violated")
-    if fields["judge"].value not in CHECKER_KINDS:
-        fields["judge"].refuse(f"must be one of {', '.join(CHECKER_KINDS)}")
-    cluster_version = 1 if is_version_1 else fields["cluster_version"].integer()
-    broken = fields["property"].text()
-    if "checks" in fields and fields["checks"].value not in ("all", "brokers"):
-        fields["checks"].refuse('must be "all" or "brokers"')
-    if version < 3:
-        has_brokers = not (isinstance(fields["settings"].value, dict) and "voters" in fields["settings"].value)
-        broken = current_property(broken, has_brokers=has_brokers)
-    if not broken:
-        fields["property"].refuse("must name a property")
-    missing = tuple(number.integer() for number in fields["missing"].items()) if "missing" in fields else ()
-    origin = None if is_version_1 else read_origin(fields["origin"])
-    return SavedRun(fields["judge"].text(), broken, missing, origin, cluster_version, fields)
-
-
-def read_origin(node: Node) -> Origin | None:
-    """The options that gave a run, if the file knows them."""
-    if node.value is None:
-        return None
-    fields = node.fields(REQUIRED_ORIGIN_KEYS, OPTIONAL_ORIGIN_KEYS)
-    bug, recipe = (None if fields[name].value is None else fields[name].text() for name in ("mutant", "recipe"))
-    seed = fields["seed"].value  # seeds may have more than 64 bits
-    subject = fields["subject"].text() if "subject" in fields else "cluster"
-    sizes = tuple(text.text() for text in fields["set"].items()) if "set" in fields else ()
-    if type(seed) is not int:
-        seed = fields["seed"].integer()
-    return Origin(seed, fields["events"].integer(), bug, recipe, subject, sizes)
+    stored = read_versioned(file, StoredRun, VERSION, ADDED_IN)
+    format_name = file_format.FORMAT if stored.version == 1 else FORMAT
+    if stored.format != format_name:
+        file.refuse(f'must be "{format_name}"', "format")
+    if stored.version < 3:
+        broken = current_property(stored.broken, has_brokers="voters" not in stored.settings)
+        stored = msgspec.structs.replace(stored, broken=broken)
+    if not stored.broken:
+        file.refuse("must name a property", "property")
+    return SavedRun(file, **msgspec.structs.asdict(stored))

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.host.files.json_input import Integer, JsonFile
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.saved.events import IMPOSSIBLE, kinds
@@ -35,13 +35,13 @@ TOPIC_SETTINGS: Final[Mapping[str, Any]] = {
 """The settings of the cluster that are now those of its topic, with their defaults."""
 
 
-def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
+def translate(file: JsonFile, *, is_quorum: bool) -> Plan:
     """The run in a file. Raises UserError at a wrong setting, or at the first event that is impossible."""
-    settings = read_quorum(fields["settings"]) if is_quorum else system_of(fields["settings"], fields.get("clients"))
+    settings = read_quorum(file, "settings") if is_quorum else system_of(file)
     run = Simulation(Scenario(settings, checks=())).state
     now = 0
-    for event_node in fields["events"].items():
-        name, numbers = read_event(event_node, is_quorum=is_quorum)
+    for index in range(len(file.content["events"])):
+        name, numbers = read_event(file, index, is_quorum=is_quorum)
         is_possible = False
         with suppress(LookupError, TypeError, AssertionError):
             if run.has_cluster and (numbers[0] >= CLIENT or name == "end_wait"):
@@ -54,36 +54,33 @@ def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
                 event, now = event_of(run, name, numbers, now)
                 is_possible = run.scheduler.perform_at(event, now)
         if not is_possible and run.scheduler.error is None:
-            event_node.refuse(IMPOSSIBLE)
+            file.refuse(IMPOSSIBLE, "events", index)
     return Plan.of(settings, run.events)
 
 
-def read_event(event_node: Node, *, is_quorum: bool) -> tuple[str, list[int]]:
+def read_event(file: JsonFile, index: int, *, is_quorum: bool) -> tuple[str, list[int]]:
     """The name and the arguments of an event. In a cluster, those of controllers begin with the word "quorum"."""
-    first, *rest = event_node.items() or [event_node]
-    name = f"quorum_{first.text()}" if is_quorum else first.text()
-    if name == "quorum" and rest:
-        name = f"quorum_{rest.pop(0).text()}"
-    return name, [number.integer() for number in rest]
+    event = file.read(list, "events", index)
+    name_length = 2 if event[:1] == ["quorum"] else 1
+    name = "_".join(map(str, event[:name_length]))
+    numbers = [file.read(Integer, "events", index, position) for position in range(name_length, len(event))]
+    return f"quorum_{name}" if is_quorum else name, numbers
 
 
-def system_of(settings: Node, clients: Node | None) -> System:
+def system_of(file: JsonFile) -> System:
     """The description of the cluster and its clients."""
-    given = settings.mapping()
+    given = file.content["settings"]
     replicas, min_isr, is_unclean = (
-        read(given[name], type(value)) if name in given else value for name, value in TOPIC_SETTINGS.items()
+        read(file, type(value), "settings", name) if name in given else value for name, value in TOPIC_SETTINGS.items()
     )
     if not 1 <= replicas <= REPLICAS_MAX:
-        settings.refuse(f"replicas must be from 1 to {REPLICAS_MAX}")
+        file.refuse(f"replicas must be from 1 to {REPLICAS_MAX}", "settings")
+    clients = {} if file.content.get("clients") is None else dict(file.read(dict, "clients"))
     topic = {"replication_factor": replicas, "min_insync_replicas": min_isr, "replicas": list(range(replicas))}
-    cluster = {name: node.value for name, node in given.items() if name not in TOPIC_SETTINGS}
+    cluster = {name: value for name, value in given.items() if name not in TOPIC_SETTINGS}
     cluster |= {"brokers": replicas, "topics": [topic | {"unclean_leader_election_enable": is_unclean}]}
-    parts: Mapping[str, Node] = {}
-    if clients is not None and clients.value is not None:
-        parts = clients.fields((), ("producers", "consumers", "switches"))
-    system = {name: node.value for name, node in parts.items()}
-    cluster["producer_switches"] = system.pop("switches", {})
-    return read_system(Node(system | {"cluster": cluster}, settings.file, settings.place))
+    cluster["producer_switches"] = clients.pop("switches", {})
+    return read_system(JsonFile(file.name, {"settings": clients | {"cluster": cluster}}))
 
 
 def event_of(run: Run, name: str, numbers: list[int], now: int) -> tuple[Event, int]:

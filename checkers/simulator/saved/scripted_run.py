@@ -8,16 +8,17 @@ Version 1 had no `test`. Version 2 did not say which logproof has written it.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import asdict
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
+
+import msgspec
 
 from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.format_versions import WRITER, fitting_today, format_version, header
-from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.host.files.format_versions import WRITER, fitting_today, header, read_versioned
+from logproof.checkers.host.files.json_input import Integer, JsonFile
 from logproof.checkers.simulator.plan import Plan, Replay
-from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_step, step_as_json
+from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_steps, step_as_json
 from logproof.checkers.simulator.saved.file import CLUSTER_VERSION, lay_out
 from logproof.checkers.simulator.saved.settings import read_system
 from logproof.checkers.simulator.scenario import Scenario
@@ -26,9 +27,28 @@ from logproof.checkers.simulator.story.last_changes import Moment
 
 FORMAT: Final = "logproof-scripted-run"
 VERSION: Final = 3
-COMMON_FIELDS: Final = "format", "version", "cluster_version", "failure", "settings", "calls", "events"
-FIELDS: Final = {1: COMMON_FIELDS, 2: (*COMMON_FIELDS, "test"), 3: (*COMMON_FIELDS, "test", WRITER)}
-CALL_FIELDS: Final = "events_before", "at", "text"
+
+
+class StoredCall(msgspec.Struct, forbid_unknown_fields=True):
+    """A call of the test."""
+
+    events_before: Integer
+    at: Integer
+    text: str
+
+
+class StoredScriptedRun(msgspec.Struct, forbid_unknown_fields=True):
+    """The fields of a file. A test's own words may have any characters; each output escapes those that it must."""
+
+    format: str
+    version: int
+    cluster_version: int
+    failure: str | None
+    settings: Any
+    calls: list[StoredCall]
+    events: Any
+    test: str | None = None
+    logproof: str = ""
 
 
 class ScriptedRun(NamedTuple):
@@ -49,45 +69,29 @@ def save_scripted_run(run: ScriptedRun, path: Path) -> None:
         "test": run.test,
         "failure": run.failure,
         "settings": asdict(run.plan.system),
-        "calls": [dict(zip(CALL_FIELDS, call, strict=False)) for call in run.calls],
+        "calls": [dict(zip(StoredCall.__struct_fields__, call, strict=False)) for call in run.calls],
         "events": list(map(step_as_json, run.plan.steps)),
     }
     write_atomically(path, f"{lay_out(content)}\n".encode())
 
 
-def read_scripted_run(node: Node) -> ScriptedRun:
+def read_scripted_run(file: JsonFile) -> ScriptedRun:
     """Raises UserError, which names the first wrong place, such as an event that is not possible."""
-    fields = node.fields(FIELDS[format_version(node, VERSION)])
-    failure, test = (
-        read_words(fields[name]) if name in fields and fields[name].value is not None else None
-        for name in ("failure", "test")
-    )
-    calls = tuple(map(read_call, fields["calls"].items()))
-    return ScriptedRun(read_plan(fields, has_failed=failure is not None), calls, failure, test)
+    stored = read_versioned(file, StoredScriptedRun, VERSION, added={"test": 2, WRITER: 3})
+    calls = tuple(Moment(call.events_before, call.at, call.text) for call in stored.calls)
+    return ScriptedRun(read_plan(file, stored), calls, stored.failure, stored.test)
 
 
 @fitting_today()
-def read_plan(fields: Mapping[str, Node], *, has_failed: bool) -> Plan:
-    fields["cluster_version"].require(CLUSTER_VERSION)
-    system = read_system(fields["settings"])
-    event_nodes = fields["events"].items()
-    steps = tuple(map(read_step, event_nodes))
+def read_plan(file: JsonFile, stored: StoredScriptedRun) -> Plan:
+    if stored.cluster_version != CLUSTER_VERSION:
+        file.refuse(f"must be {CLUSTER_VERSION}", "cluster_version")
+    system = read_system(file)
+    steps = read_steps(file)
     replay = Replay(Simulation(Scenario(system, checks=())).state)
-    for event_node, step in zip(event_nodes, steps, strict=True):
+    for index, step in enumerate(steps):
         if not replay.take(step):
-            event_node.refuse(IMPOSSIBLE)
-    if not has_failed and replay.run.scheduler.error is not None:  # only a failed run can end in an exception
-        event_nodes[-1].refuse(IMPOSSIBLE)
+            file.refuse(IMPOSSIBLE, "events", index)
+    if stored.failure is None and replay.run.scheduler.error is not None:  # only a failed run can end in an exception
+        file.refuse(IMPOSSIBLE, "events", len(steps) - 1)
     return Plan(system, steps)
-
-
-def read_call(node: Node) -> Moment:
-    fields = node.fields(CALL_FIELDS, ())
-    return Moment(fields["events_before"].integer(), fields["at"].integer(), read_words(fields["text"]))
-
-
-def read_words(node: Node) -> str:
-    """A test's own words may have any characters. Each output escapes those that it must."""
-    if not isinstance(node.value, str):
-        node.refuse("must be a string")
-    return node.value

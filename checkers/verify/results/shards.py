@@ -84,7 +84,7 @@ def write_shard(path: Path, code: str, results: Iterable[Result]) -> None:
 def read_shard(path: Path) -> ShardFile:
     """Raises UserError with the place of what is wrong."""
     try:
-        return msgspec.convert(read_json(path).value, ShardFile, str_keys=True)
+        return msgspec.convert(read_json(path).content, ShardFile, str_keys=True)
     except msgspec.ValidationError as error:
         raise UserError(f"{path}: is no file of `logproof verify --shard`: {error}") from error
 

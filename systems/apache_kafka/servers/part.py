@@ -13,9 +13,6 @@ import msgspec
 from msgspec import structs
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.results.printable import printable
-from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation, count_examined
 from logproof.checkers.search.delta_debugging import chunks_to_remove
 from logproof.checkers.search.shrinking import SavableCase
@@ -34,6 +31,7 @@ from logproof.systems.apache_kafka.servers.script import Script
 from logproof.systems.apache_kafka.servers.story import tell
 from logproof.version import __version__
 
+VERSION: Final = 3
 REPEATED_EVERY: Final = 50
 """The first run is played twice, and then one of this many."""
 
@@ -42,7 +40,7 @@ class SavedScript(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """The file of a failing run. A hand-written one needs no property, and then any violation counts."""
 
     format: Literal["logproof-servers"]
-    version: Literal[1, 2, 3]
+    version: int
     """Version 2 has added compression and the action `recreate topic`, and version 3 the next field."""
     logproof: str = ""
     kafka: str
@@ -50,14 +48,6 @@ class SavedScript(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     finding: str | None = None
     script: Script
     story: tuple[str, ...] = ()
-
-
-def read_saved_script(node: Node) -> SavedScript:
-    """Raises UserError."""
-    try:
-        return msgspec.convert(node.value, SavedScript)
-    except msgspec.ValidationError as error:
-        raise UserError(f"{node.file}: is no script of servers in version 1 to 3: {printable(str(error))}") from error
 
 
 def play_and_judge(servers: Servers, script: Script) -> ServersRecord:
@@ -113,7 +103,7 @@ class ScriptCase(SavableCase):
         violation, story = self.tell()
         saved = SavedScript(
             format="logproof-servers",
-            version=3,
+            version=VERSION,
             logproof=__version__,
             kafka=self.servers.build.argument,
             property=violation.property,

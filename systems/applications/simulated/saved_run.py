@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logproof.checkers.host.files.json_input import Node, parse_json
+from logproof.checkers.host.files.json_input import JsonFile, parse_json
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.saved import has_choices, read_choices
 from logproof.systems.applications.application import Task
@@ -37,14 +37,12 @@ def options_of(task: Task, script: Script, steps: str) -> dict[str, object]:
 def load_run(path: Path) -> tuple[Task, Script, SavedRun | None]:
     """Read a simulated run, or a scenario of the search in real time. Raises UserError."""
     data = read_file(path)
-    node = Node(None, str(path))
+    file = JsonFile(str(path), None)
     with suppress(UserError):  # the reader of scenarios says what is wrong
-        node = parse_json(data, str(path))
-    if not has_choices(node):
+        file = parse_json(data, str(path))
+    if not has_choices(file):
         return *decode_scenario(data, path), None
-    saved = read_choices(node)
-    saved.fuzzer.require(FUZZER)
-    options = saved.options.fields(("scenario", "steps"))
-    task, script = decode_scenario(json.dumps(options["scenario"].value).encode(), path)
+    saved = read_choices(file, FUZZER)
+    task, script = decode_scenario(json.dumps(saved.read_option("scenario", dict)).encode(), path)
     timing = next(iter(saved.script.get(TIMING, ())), 0)
-    return task, script, SavedRun(node.mapping()["seed"].integer(), timing, options["steps"].text())
+    return task, script, SavedRun(saved.seed, timing, saved.read_option("steps"))

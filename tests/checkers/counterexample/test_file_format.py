@@ -95,6 +95,7 @@ def test_a_network_survives_its_file() -> None:
     assert violation_of(loads(to_json(from_violation(instance, violated)).encode()), instance) == violated
 
 
+UNCHANGED = '{"action": "a", "parameters": {}, "changed": {"n": [1, 1]}}'
 DAMAGE: list[tuple[tuple[str | int, ...], object, str]] = [
     (("format",), "gallery", 'is not a counterexample: it must be an object with "format"'),
     (("version",), 3, "version = 3: a newer logproof has written this file"),
@@ -131,9 +132,9 @@ DAMAGE: list[tuple[tuple[str | int, ...], object, str]] = [
     (("steps", 3, "parameters", "epoch"), "0", 'steps[3].parameters.epoch = "0": must be an integer'),
     (("steps", 3, "changed"), 0, "steps[3].changed = 0: must be an object"),
     (("steps", 3, "changed", "n"), 0, "steps[3].changed.n = 0: must be an array"),
-    (("steps", 3, "changed", "n"), [0], "steps[3].changed.n = [0]: must be an array of two integers"),
+    (("steps", 3, "changed", "n"), [0], "steps[3].changed.n = [0]: Expected `array` of length 2, got 1"),
     (("steps", 3, "changed", "a.b"), [0, "1"], 'steps[3].changed["a.b"][1] = "1": must be an integer'),
-    (("steps", 3, "changed", "n"), [1, 1], "steps[3].changed.n = [1, 1]: the value before and the value after must"),
+    (("steps", 3), json.loads(UNCHANGED), f"steps[3] = {UNCHANGED}: the values of n before"),
     (("steps", 3, "when"), 1, "steps[3].when = 1: unknown field; the fields are action, parameters, changed"),
     (("comment",), "x" * 99, f'comment = "{"x" * 59}...: unknown field'),
 ]  # fmt: skip
@@ -156,7 +157,7 @@ def test_a_missing_field_is_named(name: str) -> None:
     damaged = as_json(replication_counterexample())
     del damaged[name]
     expected = (
-        "bad.json: is not a counterexample" if name == "format" else f'bad.json: the object lacks the field "{name}"'
+        "bad.json: is not a counterexample" if name == "format" else f"bad.json: Object missing required field `{name}`"
     )
     with pytest.raises(UserError) as caught:
         loads(json.dumps(damaged).encode(), "bad.json")
@@ -167,7 +168,7 @@ def test_a_missing_field_is_named(name: str) -> None:
 def test_a_missing_field_of_a_step_is_named(name: str) -> None:
     damaged = as_json(replication_counterexample())
     del damaged["steps"][4][name]
-    with pytest.raises(UserError, match=rf'^bad\.json: steps\[4\] lacks the field "{name}"$'):
+    with pytest.raises(UserError, match=rf"^bad\.json: steps\[4\] = .*: Object missing required field `{name}`$"):
         loads(json.dumps(damaged).encode(), "bad.json")
 
 

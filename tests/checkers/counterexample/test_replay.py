@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
 from logproof.checkers.counterexample.file_format import Counterexample, RecordedStep, from_violation
 from logproof.checkers.counterexample.replay import Replayed, Stale, replay, replay_violation
@@ -93,7 +94,7 @@ def changed(index: int, **changes: object) -> Counterexample:
     """The counterexample with one step changed."""
     whole = counterexample()
     steps = list(whole.steps)
-    steps[index] = replace(steps[index], **changes)  # type: ignore[arg-type]
+    steps[index] = structs.replace(steps[index], **changes)
     return replace(whole, steps=tuple(steps))
 
 

@@ -8,7 +8,7 @@ from logproof.checkers.host.files.json_input import parse_json
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.plan import PlannedEvent
-from logproof.checkers.simulator.saved.events import read_step, step_as_json
+from logproof.checkers.simulator.saved.events import read_steps, step_as_json
 from logproof.checkers.simulator.workload import LONG_PAYLOAD_BYTES
 from logproof.model.client.events import Send
 from logproof.model.cluster.partition import Partition
@@ -76,4 +76,4 @@ def test_a_cluster_run_notices_an_empty_key_that_is_taken_for_none(file, old, ne
 @pytest.mark.parametrize("key", [None, 0, b"", b"0", b"\xff"])
 def test_a_saved_event_keeps_its_key(key):
     step = PlannedEvent(Send(200, 1, "t", key))
-    assert read_step(parse_json(json.dumps(step_as_json(step)).encode(), "run.json")) == step
+    assert read_steps(parse_json(json.dumps({"events": [step_as_json(step)]}).encode(), "run.json")) == (step,)

@@ -5,12 +5,13 @@ from functools import partial
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
+from logproof.checkers.host.files.json_input import JsonFile
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.reference.harness import run_driver
 from logproof.checkers.results.batch_bytes import without_batch_bytes
 from logproof.checkers.results.violation import Property, describe_difference
 from logproof.checkers.search.report import report_failure
-from logproof.checkers.search.saved import SavedChoices
+from logproof.checkers.search.saved import read_choices
 from logproof.checkers.search.seeds import run_seeds, run_seeds_to_harm
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome, Subject
@@ -54,7 +55,16 @@ def test_a_driver_goes_on_to_the_harm(rules, reported, steps):
 
 def test_a_saved_run_that_was_only_late_still_replays_although_it_goes_on_to_harm():
     subject = Subject("toy", partial(run_driver, driver_that_breaks(IN_TIME, SAFE), bug=None))
-    saved = SavedChoices(fuzzer=None, options=None, broken="in_time", script={}, story=(), fuzzer_version="")
+    run = {
+        "fuzzer": "toy",
+        "options": {},
+        "seed": 0,
+        "property": "in_time",
+        "violation": {},
+        "story": [],
+        "choices": {},
+    }
+    saved = read_choices(JsonFile("run.json", {"format": "logproof-choices", "version": 1} | run))
     assert saved.replay(subject).violation.property == "in_time"
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.host.files.json_input import Node, read_json
+from logproof.checkers.host.files.json_input import JsonFile, read_json
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
@@ -84,7 +84,7 @@ def test_a_script_takes_no_alternative_that_a_seed_could_not():
 def test_a_wrong_file_is_refused_with_the_place(change, error):
     content = json.loads(to_json(COUNTER, run_seeds(COUNTER, range(100)).failure))
     with pytest.raises(UserError, match=error):
-        read_choices(Node(content | change, "run.json"))
+        read_choices(JsonFile("run.json", content | change))
 
 
 @pytest.mark.parametrize(
@@ -105,7 +105,7 @@ def test_a_run_that_passes_now_says_why_and_prints_its_stored_story(change, reas
 def test_a_file_of_version_1_still_opens():
     content = json.loads(to_json(COUNTER, run_seeds(COUNTER, range(100)).failure)) | {"version": 1}
     del content["fuzzer_version"], content["logproof"]
-    assert read_choices(Node(content, "run.json")).replay(COUNTER).violation is not None
+    assert read_choices(JsonFile("run.json", content)).replay(COUNTER).violation is not None
 
 
 @pytest.mark.parametrize("seed", [0, 1, 2])

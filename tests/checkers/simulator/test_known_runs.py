@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from logproof.checkers.host.files.json_input import parse_json
 from logproof.checkers.reference.bugs import all_bugs
@@ -31,7 +32,7 @@ def test_each_run_goes_on_to_the_harm() -> None:
 
 
 def test_nine_of_ten_runs_have_at_most_40_events() -> None:
-    lengths = [len(known_run(bug).fields["events"].value) for bug in WITH_A_RUN]
+    lengths = [len(known_run(bug).events) for bug in WITH_A_RUN]
     assert sum(length <= 40 for length in lengths) >= 0.9 * len(lengths)
 
 
@@ -45,9 +46,9 @@ def test_a_known_bug_is_found_in_its_run_and_told(bug: str) -> None:
 @pytest.mark.parametrize("bug", WITH_A_RUN)
 def test_the_same_events_are_right_without_the_bug(bug: str) -> None:
     text = (KNOWN_RUNS / f"{bug}.json").read_text().replace(f'"{bug}": true', f'"{bug}": false')
-    saved, fields = known_run(bug), parse_json(text.encode(), bug).mapping()
+    saved, file = known_run(bug), parse_json(text.encode(), bug)
     plan = saved.read_plan()
-    system = (read_system if "cluster" in fields["settings"].mapping() else read_quorum)(fields["settings"])
+    system = read_system(file) if "cluster" in saved.settings else read_quorum(file, "settings")
     assert system != plan.system
     has_timers = not (isinstance(system, System) and system.cluster.one_step_per_event)  # or else it can't heal
     phases = tuple(Phase) if has_timers else (Phase.AT_AN_EVENT, Phase.IN_HISTORIES)
@@ -59,5 +60,5 @@ def test_the_same_events_are_right_without_the_bug(bug: str) -> None:
 
 def test_a_run_of_release_0_9_still_fails_if_its_rule_was_split():
     """That release saved a group that stops committing as a violation of `groups_catch_up`."""
-    saved = known_run("commits_stop_after_failure")._replace(broken="groups_catch_up")
+    saved = structs.replace(known_run("commits_stop_after_failure"), broken="groups_catch_up")
     assert saved.replay().violation.property == "commits_keep_up"

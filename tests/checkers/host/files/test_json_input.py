@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Literal
 
+import msgspec
 import pytest
 
 from logproof.checkers.host.files import json_input as strict_json
-from logproof.checkers.host.files.json_input import Node, parse_json, read_json
+from logproof.checkers.host.files.json_input import Integer, JsonFile, Text, parse_json, read_json
 from logproof.checkers.results.verdict import UserError
 
 
@@ -60,15 +62,38 @@ def test_a_file_that_cannot_be_read_is_named(tmp_path: Path, name: str, message:
         read_json(tmp_path / name)
 
 
-def test_places_are_written_as_in_a_spec() -> None:
-    node = Node({"steps": [{"changed": {"a[0].b": [1]}}]}, "f")
-    inner = node.fields(["steps"])["steps"].items()[0].fields(["changed"])["changed"].mapping()["a[0].b"].items()[0]
-    assert inner.place == 'steps[0].changed["a[0].b"][0]'
+class Step(msgspec.Struct, forbid_unknown_fields=True):
+    """A step of a toy format."""
+
+    action: Literal["send", "poll"]
+    note: Text | None = None
+    changed: dict[str, list[Integer]] = {}
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (
+            {"changed": {"n": [], "a[0].b": [1, 1.5]}},
+            '.changed["a[0].b"][1] = 1.5: must be an integer of at most 64 bits',
+        ),
+        ({"changed": {"n": {}}}, ".changed.n = {}: must be an array"),
+        ({"action": "sned"}, '.action = "sned": must be one of send, poll'),
+        ({"action": "\ud800"}, r'.action = "\ud800": must be one of send, poll'),
+        ({"note": "two\nlines\x1b"}, r'.note = "two\nlines\u001b": must be a string of printable characters'),
+        ({"\x1b": 1}, r'["\u001b"] = 1: unknown field; the fields are action, note, changed'),
+    ],
+)
+def test_a_wrong_value_is_named_with_its_place_and_what_is_right(change, message):
+    file = JsonFile("f", {"steps": [{"action": "send", "note": "two\nlines é"}, {"action": "poll"} | change]})
+    with pytest.raises(UserError) as caught:
+        file.read(list[Step], "steps")
+    assert str(caught.value) == f"f: steps[1]{message}"
 
 
 def test_a_refusal_without_a_place_names_the_file() -> None:
     with pytest.raises(UserError, match=r"^f: must be an object$"):
-        parse_json(b"3", "f").mapping()
+        parse_json(b"3", "f").read(dict)
 
 
 def test_a_repeated_key_is_found_with_few_comparisons() -> None:
@@ -90,4 +115,4 @@ def test_a_repeated_key_is_found_with_few_comparisons() -> None:
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_a_file_with_a_byte_order_mark_is_read(encoding):
-    assert parse_json('{"name": "é"}\r\n'.encode(encoding), "f").value == {"name": "é"}
+    assert parse_json('{"name": "é"}\r\n'.encode(encoding), "f").content == {"name": "é"}

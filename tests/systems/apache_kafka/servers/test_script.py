@@ -39,11 +39,11 @@ def test_the_servers_run_only_if_they_are_named():
 @pytest.mark.parametrize(
     ("fields", "of_script", "message"),
     [
-        ({"version": 4}, {}, "4 - at `$.version`"),
+        ({"version": 4}, {}, "version = 4: a newer logproof"),
         ({"kafka": "/some/build"}, {}, "name a build with --kafka"),
         ({}, {"steps": [{"action": "kill", "host": "n5"}]}, "the host 'n5' must be one of n1, n2, n3, n7, p0"),
         ({}, {"steps": [{"action": "hold request", "subject": "Fech"}]}, "the API 'Fech' must be one of Produce, "),
-        ({}, {"steps": [{"action": "tell", "host": "p0", "subject": "sned"}]}, "at `$.script.steps[0]`"),
+        ({}, {"steps": [{"action": "tell", "host": "p0", "subject": "sned"}]}, "script.steps[0] = {"),
         ({}, {"steps": [{"action": "await output", "subject": "a\tb"}]}, "must be printable"),
         ({}, {"steps": [{"action": "tell", "host": "p0", "subject": "send a-1"}]}, "'a-1' must be one of a-0"),
         ({}, {"steps": [{"action": "tell", "host": "n1", "subject": "begin"}]}, "'n1' must be one of p0"),
