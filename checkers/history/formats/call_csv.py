@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import csv
+import re
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
 
@@ -14,22 +14,20 @@ from logproof.checkers.history.formats.call_fields import (
     has_call_fields,
 )
 from logproof.checkers.history.formats.field_values import without_fraction
+from logproof.checkers.host.files.csv_table import Header, find_header, read_rows, text_lines
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 
-DELIMITERS = ",;\t|"
-BYTE_ORDER_MARK = "\ufeff"
 COMPARED_FIELDS = "value", "result", "key"
 
 
-def find_header(lines: Iterable[str]) -> tuple[int, str] | None:
-    """The number of the line that names the columns of a CSV file, from 0, and its delimiter."""
-    for number, line in zip(range(10), lines, strict=False):
-        for delimiter in DELIMITERS:
-            names = [name.strip(' "\r\n') for name in line.split(delimiter)]
-            if has_call_fields(names) and "process" in map(field_of, names):
-                return number, delimiter
-    return None
+def header_of_calls(start: bytes) -> Header | None:
+    """The row that names the columns, if a file begins as a table of calls."""
+    return None if re.match(rb"\s*\[?\s*\{", start) else find_header(text_lines([start], ""), names_a_call)
+
+
+def names_a_call(names: list[str]) -> bool:
+    return "process" in map(field_of, names) and has_call_fields(names)
 
 
 def csv_cell(column: str, text: str) -> Json:
@@ -69,23 +67,15 @@ class Spellings:
 
 
 def csv_rows(
-    lines: list[str], header: tuple[int, str], name: str, spellings: Spellings
+    chunks: Iterable[bytes], header: Header, name: str, spellings: Spellings
 ) -> Iterator[tuple[int, list[tuple[str, Json]]]]:
     """Yield the cells of each row with the names of their columns, after its line."""
-    skipped, delimiter = header
-    reader = csv.reader(lines[skipped:], delimiter=delimiter, skipinitialspace=True)
-    try:
-        names = [column.strip() for column in next(reader)]
-        for cells in reader:
-            line = skipped + reader.line_num
-            if any(cell.strip() for cell in cells[len(names) :]) or (any(cells) and len(cells) < len(names)):
-                raise UserError(f"{name}, line {line}: has {len(cells)} cells, and the header has {len(names)}")
-            is_header_again = [cell.strip().lstrip(BYTE_ORDER_MARK) for cell in cells] == names  # of a joined file
-            if any(cell.strip() for cell in cells) and not is_header_again:
-                named = [(column, cell) for column, cell in zip(names, cells, strict=False) if column]
-                yield line, list(values_of(named, lines[line - 1], line, spellings))
-    except csv.Error as error:
-        raise UserError(f"{name}, line {skipped + reader.line_num}: is not CSV: {error}") from None
+    lines = list(text_lines(chunks, name))
+    for line, cells, _ in read_rows(lines, header._replace(is_padded=True), name):
+        if len(cells) < len(header.names):
+            raise UserError(f"{name}, line {line}: has {len(cells)} cells, and the header has {len(header.names)}")
+        named = [(column, cell) for column, cell in zip(header.names, cells, strict=False) if column]
+        yield line, list(values_of(named, lines[line - 1], line, spellings))
 
 
 def values_of(cells: list[tuple[str, str]], row: str, line: int, spellings: Spellings) -> Iterator[tuple[str, Json]]:
@@ -97,10 +87,3 @@ def values_of(cells: list[tuple[str, str]], row: str, line: int, spellings: Spel
             is_marked_as_text = has_bare_cell and f'"{text}"' in row
             value = spellings.value_of(text.strip(), value, line, is_marked_as_text=is_marked_as_text)
         yield column, value
-
-
-def decode_line(line: bytes) -> str:
-    try:
-        return line.decode()
-    except UnicodeDecodeError:
-        return line.decode("cp1252", "replace")

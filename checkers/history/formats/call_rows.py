@@ -20,7 +20,7 @@ import msgspec
 
 from logproof.checkers.history.events.builder import HistoryBuilder
 from logproof.checkers.history.events.history import History, Json
-from logproof.checkers.history.formats.call_csv import Spellings, csv_rows, decode_line, find_header
+from logproof.checkers.history.formats.call_csv import Spellings, csv_rows, header_of_calls
 from logproof.checkers.history.formats.call_fields import (
     NAMES,
     NANOSECONDS,
@@ -52,7 +52,7 @@ from logproof.checkers.history.formats.porcupine import NEVER_RETURNED, objects_
 from logproof.checkers.history.formats.skipped_lines import SkippedLines
 from logproof.checkers.history.formats.timed_calls import Event, TimedCall, events_in_order
 from logproof.checkers.history.logs.producers import PRODUCER_NAME
-from logproof.checkers.host.files.decompress import START_BYTES, numbered_lines, peek
+from logproof.checkers.host.files.decompress import DETECTION_BYTES, peek
 from logproof.checkers.host.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.results.verdict import UserError
 
@@ -65,7 +65,7 @@ PART_OF_ROW = re.compile(rb'^\s*[{}"]|"(?:process|client\w*|f|op|value|start\w*|
 
 def is_call_rows(start: bytes) -> bool:
     """Whether a file begins with rows of calls. A history of events has invokes, or events with only a `time`."""
-    if not re.match(rb"\s*\[?\s*\{", start) and find_header(start.decode("utf-8", "replace").splitlines()):
+    if header_of_calls(start):
         return True
     objects = [decoded for decoded, _ in first_objects(start)]
     if any(decoded.get("type") == "invoke" for decoded in objects):
@@ -310,12 +310,11 @@ def name_producers(calls: list[TimedCall]) -> None:
 def read_call_rows(chunks: Iterable[bytes], name: str, outcomes: StatedOutcomes | None = None) -> History:
     """Read a history from rows of calls: JSON objects, one per line or in one array, or CSV with a header."""
     rows = CallRows(name, outcomes or {})
-    start, chunks = peek(iter(chunks), START_BYTES)
+    start, chunks = peek(iter(chunks), DETECTION_BYTES)
     skipped = SkippedLines()
     spellings = Spellings(name)
-    if not re.match(rb"\s*\[?\s*\{", start) and (header := find_header(start.decode("utf-8", "replace").splitlines())):
-        lines = [part for _, line in numbered_lines(chunks, name) for part in (line + b"\n").splitlines(keepends=True)]
-        for line, cells in csv_rows(list(map(decode_line, lines)), header, name, spellings):
+    if header := header_of_calls(start):
+        for line, cells in csv_rows(chunks, header, name, spellings):
             rows.add(cells, line)
     else:
         for line, text in objects_in(chunks, name, PART_OF_ROW, skipped):

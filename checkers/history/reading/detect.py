@@ -23,8 +23,8 @@ from logproof.checkers.history.formats.json_lines import read_json, read_json_li
 from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
 from logproof.checkers.history.formats.porcupine import read_porcupine
 from logproof.checkers.history.tool_output import console_consumer, console_values, dump_log, end_offsets, verifiable
-from logproof.checkers.history.tool_output.exports import find_header, is_record, records_in
-from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX, peek, read_chunks
+from logproof.checkers.history.tool_output.exports import header_of_export, is_record, records_in
+from logproof.checkers.host.files.decompress import DETECTION_BYTES, UNPACKED_BYTES_MAX, peek, read_chunks
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.verdict import UserError
 
@@ -54,8 +54,6 @@ FORMATS = (AUTO, *READERS, *TOOL_FORMATS)
 """The values of `--format`."""
 JEPSEN_STORE_MAGIC = "JEPSEN"
 """The first bytes of a `test.jepsen`."""
-DETECTION_BYTES = 1 << 16
-"""The number of bytes at the start of a file from which its format is detected."""
 Progress = Callable[[str, float | None], None]
 """A callback that gets the name of the file that is being read, and which share of it is done, if that is known."""
 
@@ -132,7 +130,7 @@ def detect_format(start: bytes, name: str, others: Sequence[bytes] = ()) -> str:
         ("jepsen-log", LOGGED_EVENT.search(text)),
         ("dump-log", dump_log.BEGINNING.search(text)),
         ("console-consumer", console_consumer.BEGINNING.search(text)),
-        ("csv", find_header(start)),
+        ("csv", header_of_export(start)),
     ):
         if is_detected:
             return format

@@ -6,17 +6,15 @@
 kcat prints records as it is given them, and asks for committed ones unless it is told otherwise. An export may be
 sorted in any way. It counts as a reader that went through each partition from the lowest offset to the highest.
 
-Source: kcat, json.c and kcat.c; librdkafka, CONFIGURATION.md (isolation.level); RFC 4180.
+Source: kcat, json.c and kcat.c; librdkafka, CONFIGURATION.md (isolation.level).
 """
 
 from __future__ import annotations
 
-import csv
-import io
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import chain, islice
-from typing import Annotated, Any, NamedTuple
+from itertools import islice
+from typing import Annotated, Any
 
 import msgspec
 import numpy as np
@@ -29,16 +27,12 @@ from logproof.checkers.history.formats.skipped_lines import unread_field
 from logproof.checkers.history.tool_output.export_columns import Integers, find_columns, parse_headers, plain_name
 from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects, exact
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
-from logproof.checkers.host.files.decompress import EVENT_BYTES_MAX, whole_lines
+from logproof.checkers.host.files.csv_table import TITLE_LINES_MAX, Header, find_header, read_rows, text_lines
 from logproof.checkers.host.files.json_input import shorten_value
 
-TOTAL = re.compile(r"(?:grand )?totals?|sum|summe|gesamt", re.IGNORECASE)
 END = re.compile(rb"% Reached end of topic ([\w.-]+) \[([0-9]{1,9})\] at offset ([0-9]{1,18})\b")
 FIELDS_OF_KCAT = "tstype", "ts", "broker"
 """Each line has them, and they say nothing about order or delivery."""
-DELIMITERS = ",;\t|"
-TITLE_LINES_MAX = 100
-"""The header of a CSV file is searched in this many lines."""
 Natural = Annotated[int, msgspec.Meta(ge=0)]
 
 
@@ -160,8 +154,8 @@ class Export:
 # ----------------------------------------------------------------------------------------------------------------- JSON
 
 
-def is_record(fields: Mapping[str, Any]) -> bool:
-    """Whether an object has a partition and an offset."""
+def is_record(fields: Iterable[str]) -> bool:
+    """Whether an object or a header has a partition and an offset."""
     return {"partition", "offset"} <= find_columns(fields).keys()
 
 
@@ -234,86 +228,36 @@ def _rows_of_objects(export: Export, chunks: Iterable[bytes]) -> Iterator[tuple[
 # ------------------------------------------------------------------------------------------------------------------ CSV
 
 
-class CsvHeader(NamedTuple):
-    """The row of a table that has the names of its columns."""
-
-    line: int
-    delimiter: str
-    names: list[str]
-
-
-def find_header(start: bytes) -> CsvHeader | None:
+def header_of_export(start: bytes) -> Header | None:
     """The first row that names a partition and an offset."""
-    for line, text in enumerate(_decode(start).split("\n", TITLE_LINES_MAX)[:TITLE_LINES_MAX], 1):
-        if "offset" not in text.lower() or text.lstrip().startswith(("{", "[")):
-            continue
-        for delimiter in DELIMITERS:
-            cells = next(csv.reader([text.replace("\r", "")], delimiter=delimiter, skipinitialspace=True), [])
-            if is_record(dict.fromkeys(cells)):
-                return CsvHeader(line, delimiter, cells)
-    return None
-
-
-def _decode(data: bytes) -> str:
-    """UTF-8, or else the encoding in which Excel saves CSV in western locales."""
-    try:
-        return data.decode()
-    except UnicodeDecodeError:
-        return data.decode("cp1252", "replace")
+    return find_header(text_lines([start], ""), lambda names: "offset" in str(names).lower() and is_record(names))
 
 
 def read_csv(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
     """Read a table with a header, above which there may be a title."""
-    header = find_header(start)
+    header = header_of_export(start)
     if header is None:
         file.refuse(1, f"none of the first {TITLE_LINES_MAX} lines is a header with the columns partition and offset")
-    line, delimiter, names = header
-    export = Export(file, names)
+    export = Export(file, header.names)
     for name in export.columns.values():
-        if [*map(plain_name, names)].count(plain_name(name)) > 1:
-            file.refuse(
-                line, f"two columns are called {shorten_value(name)}; rename or remove the one that is not meant"
-            )
-    texts = chain.from_iterable(map(_decode, io.BytesIO(block)) for block in whole_lines(chunks, file.name))
-    header_text = next(islice(texts, line - 1, None))  # `texts` goes on after the header
-    is_padded = f"{delimiter} " in header_text
-    previous_limit = csv.field_size_limit(EVENT_BYTES_MAX)
-    try:
-        reader = csv.reader(texts, delimiter=delimiter, skipinitialspace=is_padded, strict=True)
-        export.add_all(_rows_of_table(export, header, reader))
-    finally:
-        csv.field_size_limit(previous_limit)
+        if [*map(plain_name, header.names)].count(plain_name(name)) > 1:
+            advice = "rename or remove the one that is not meant"
+            file.refuse(header.line, f"two columns are called {shorten_value(name)}; {advice}")
+    export.add_all(_rows_of_table(export, header, chunks))
     export.finish()
 
 
-def _rows_of_table(export: Export, header: CsvHeader, reader: Any) -> Iterator[tuple[int, Row]]:
-    header_line, delimiter, names = header
+def _rows_of_table(export: Export, header: Header, chunks: Iterable[bytes]) -> Iterator[tuple[int, Row]]:
     file = export.file
-    line = header_line + 1
-    previous_cell: str | None = None
-    last_column = max(number for number, name in enumerate(names) if name.strip())
-    try:
-        for cells in reader:
-            if "".join(cells[len(names) :]).strip():  # surplus cells can only be the rest of a value without quotes
-                if names[last_column] != export.columns.get("value"):
-                    advice = f"put cells with {shorten_value(delimiter)} in quotes"
-                    file.refuse(line, f"has {len(cells)} cells, and the header has {len(names)}; {advice}")
-                cells[last_column:] = [delimiter.join(cells[last_column:])]
-            is_empty = not "".join(cells).strip()
-            is_repeated_header = [cell.strip() for cell in cells] == [name.strip() for name in names]
-            if not is_empty and not is_repeated_header:
-                fields = dict.fromkeys(names, "") | dict(zip(names, cells, strict=False))
-                is_remark = not "".join(cells[1:]).strip() and not cells[0].strip().isdigit()
-                # A word like "total" is data, such as a topic, in the first row or if the row before has it too.
-                is_total = bool(TOTAL.fullmatch(cells[0].strip(" :"))) and previous_cell not in (None, cells[0])
-                previous_cell = cells[0]
-                row = None if is_remark or is_total else export.convert(fields, line, export.columns)
-                if row is None:
-                    has_cells = len([cell for cell in cells if cell.strip()]) > 1
-                    is_record_like = not is_total and (has_cells or len(re.findall(r"[,;\t|][0-9]+", cells[0])) > 1)
-                    file.skip(line, "", "unknown" if is_record_like else "remark")
-                else:
-                    yield line, row
-            line = header_line + reader.line_num + 1
-    except csv.Error as error:
-        file.refuse(line, f"is not CSV: {error}; a quote within a quoted cell must be doubled")
+    ends_with_value = next(filter(None, reversed(header.names))) == export.columns.get("value")
+    rows = read_rows(text_lines(chunks, file.name), header, file.name, ends_with_text=ends_with_value)
+    for line, cells, is_total in rows:
+        fields = dict.fromkeys(header.names, "") | dict(zip(header.names, cells, strict=False))
+        is_remark = not "".join(cells[1:]).strip() and not cells[0].strip().isdigit()
+        row = None if is_remark or is_total else export.convert(fields, line, export.columns)
+        if row is None:
+            has_cells = len([cell for cell in cells if cell.strip()]) > 1
+            is_record_like = not is_total and (has_cells or len(re.findall(r"[,;\t|][0-9]+", cells[0])) > 1)
+            file.skip(line, "", "unknown" if is_record_like else "remark")
+        else:
+            yield line, row

@@ -27,6 +27,8 @@ BLOCK_BYTES = 1 << 18
 """About how much data is processed at a time."""
 EVENT_BYTES_MAX = 16 << 20
 """The largest size of a line, or of an event in EDN."""
+DETECTION_BYTES = 1 << 16
+"""The number of bytes at the start of a file from which its format is detected."""
 GZIP_MAGIC = b"\x1f\x8b"
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 UNPACKED_BYTES_MAX = 8 << 30
