@@ -8,12 +8,14 @@ a pipe can't be measured beforehand, and is refused when it reaches the limit.
 from __future__ import annotations
 
 import codecs
+import json
 import sys
 import zlib
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import nullcontext, suppress
+from functools import partial
 from gzip import BadGzipFile, GzipFile
-from io import BufferedIOBase, BufferedReader
+from io import BufferedReader
 from itertools import chain
 from pathlib import Path
 from typing import cast
@@ -35,17 +37,6 @@ UNPACKED_BYTES_MAX = 8 << 30
 """The default limit for a file. Ten million operations of `logproof record` with transactions have about 4.9 GB."""
 GZIP_RATIO_MAX = 1032
 """How many bytes one byte of gzip can stand for."""
-SAMPLE_BYTES = 1 << 27
-RATIO_MAX = 200
-"""No history is packed more tightly. gzip unpacks slowly, so if a file exceeds this ratio after SAMPLE_BYTES, its
-unpacked size is estimated from its start."""
-ENCODINGS = (
-    (codecs.BOM_UTF32_LE, "utf-32"),
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
-"""The encodings by their byte order marks. That of UTF-32 begins like that of UTF-16."""
 START_BYTES = 1 << 12
 """The number of bytes from which the encoding and the line ends are detected."""
 ZSTD_INPUT_BYTES = 1 << 10
@@ -65,32 +56,16 @@ def read_chunks(
     """
     name = str(path)
     try:
-        with _open(path) as file:
-            size = _known_size(path)
-            if size is not None and _unpacks_to_more(file, size, bytes_max):
+        with nullcontext(cast("BufferedReader", sys.stdin.buffer)) if name == STDIN else path.open("rb") as file:
+            size = path.stat().st_size if name != STDIN and path.is_file() else 0  # the files of /proc report 0, too
+            if size and _unpacks_to_more(file, size, bytes_max):
                 raise _too_large(name, bytes_max)
-            unpacked = _limit_size(decompress(file, name), name, bytes_max)
-            for chunk in _as_utf8(unpacked, name):
+            for chunk in _as_utf8(_limit_size(decompress(file, name), name, bytes_max), name):
                 yield chunk
                 if progress is not None:
-                    share_read = None if size is None else file.tell() / size
-                    progress(share_read)
+                    progress(file.tell() / size if size else None)
     except (OSError, ValueError) as error:
         raise UserError(f"{path}: can't be read: {getattr(error, 'strerror', None) or error}") from error
-
-
-def _open(path: Path) -> AbstractContextManager[BufferedReader]:
-    """A file, or for "-" stdin, which stays open afterwards."""
-    if str(path) == STDIN:
-        return nullcontext(cast("BufferedReader", sys.stdin.buffer))
-    return path.open("rb")
-
-
-def _known_size(path: Path) -> int | None:
-    """The size of a regular file. None for stdin and pipes, and for a size of 0, which the files of /proc report."""
-    if str(path) == STDIN or not path.is_file():
-        return None
-    return path.stat().st_size or None
 
 
 def _too_large(name: str, bytes_max: int) -> UserError:
@@ -102,10 +77,7 @@ def _too_large(name: str, bytes_max: int) -> UserError:
 
 
 def _unpacks_to_more(file: BufferedReader, size: int, bytes_max: int) -> bool:
-    """Whether a file of `size` bytes is too large when it is unpacked. A file that is not too large is rewound.
-
-    This extra pass is cheap, since unpacking is far faster than parsing.
-    """
+    """Whether a file of `size` bytes is too large when it is unpacked. Unpacking it is far faster than parsing it."""
     magic = file.peek(len(ZSTD_MAGIC))
     if magic.startswith(ZSTD_MAGIC):
         decompressor = zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
@@ -118,10 +90,6 @@ def _unpacks_to_more(file: BufferedReader, size: int, bytes_max: int) -> bool:
     with suppress(*DAMAGE_ERRORS):  # which is reported when the file is read
         while unpacked_bytes <= bytes_max and (block := read(BLOCK_BYTES)):
             unpacked_bytes += len(block)
-            ratio = unpacked_bytes / file.tell()
-            is_estimated = magic.startswith(GZIP_MAGIC) and unpacked_bytes > SAMPLE_BYTES
-            if is_estimated and ratio > max(RATIO_MAX, bytes_max / size):
-                return True
     file.seek(0)
     return unpacked_bytes > bytes_max
 
@@ -139,22 +107,17 @@ def decompress(file: BufferedReader, name: str) -> Iterator[bytes]:
     """The decompressed content of an open file in chunks of any size. Raises UserError if the data is damaged."""
     magic = file.peek(len(ZSTD_MAGIC))
     try:
-        if magic.startswith(GZIP_MAGIC):
-            yield from _blocks(GzipFile(fileobj=file))
-        elif magic.startswith(ZSTD_MAGIC):
+        if magic.startswith(ZSTD_MAGIC):
             yield from _zstd(file)
         else:
-            yield from _blocks(file)
+            unpacked = GzipFile(fileobj=file) if magic.startswith(GZIP_MAGIC) else file
+            yield from iter(partial(unpacked.read, BLOCK_BYTES), b"")
     except DAMAGE_ERRORS as error:
         raise UserError(f"{name}: can't be decompressed: {error}") from error
 
 
-def _blocks(file: BufferedIOBase) -> Iterator[bytes]:
-    while block := file.read(BLOCK_BYTES):
-        yield block
-
-
 def _zstd(file: BufferedReader) -> Iterator[bytes]:
+    """The library's own reader of streams takes a file that is cut off for a complete one."""
     decompressor = zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
     frame = None
     while packed := file.read(ZSTD_INPUT_BYTES):
@@ -187,27 +150,14 @@ def peek(chunks: Iterator[bytes], size: int) -> tuple[bytes, Iterator[bytes]]:
 def _as_utf8(chunks: Iterator[bytes], name: str) -> Iterator[bytes]:
     """A text as UTF-8 without a byte order mark. If carriage returns alone end its lines, they become line feeds."""
     start, chunks = peek(chunks, START_BYTES)
-    encoding = _encoding_of(start)
-    if encoding is not None:
+    encoding = json.detect_encoding(start)
+    # A log that was truncated while it was open begins with zero bytes, and is no UTF-32.
+    if not encoding.startswith("utf-8") and not start.startswith(bytes(3)):
         start, chunks = peek(_transcode(chunks, encoding, name), START_BYTES)
     chunks = chain([next(chunks).removeprefix(codecs.BOM_UTF8)], chunks)
     if b"\r" in start[:-1] and b"\n" not in start:  # a CR in the last byte may be followed by an LF
         return (chunk.replace(b"\r", b"\n") for chunk in chunks)
     return chunks
-
-
-def _encoding_of(start: bytes) -> str | None:
-    """The encoding of a text, by its byte order mark or by two characters of ASCII at its start. None for UTF-8."""
-    for mark, encoding in ENCODINGS:
-        if start.startswith(mark):
-            return encoding
-    # In UTF-16, each character of ASCII has a zero byte: the second in little-endian, and the first in big-endian.
-    are_zero = tuple(byte == 0 for byte in start[:4])
-    unmarked: dict[tuple[bool, ...], str] = {
-        (False, True, False, True): "utf-16-le",
-        (True, False, True, False): "utf-16-be",
-    }
-    return unmarked.get(are_zero)
 
 
 def _transcode(chunks: Iterable[bytes], encoding: str, name: str) -> Iterator[bytes]:

@@ -9,7 +9,6 @@ Source: RFC 8259. Python's parser accepts repeated keys, NaN and Infinity; this 
 from __future__ import annotations
 
 import json
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterable
 from enum import EnumType
 from functools import reduce
@@ -118,13 +117,13 @@ def read_json(path: Path) -> JsonFile:
 
 def parse_json(data: bytes, file: str) -> JsonFile:
     """Parse JSON. `file` is the name in error messages."""
-    encoding = "UTF-16" if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else "UTF-8"
     try:
-        text = data.decode(encoding).removeprefix("\N{BYTE ORDER MARK}")
-    except UnicodeDecodeError as error:
-        raise UserError(f"{file}: byte {error.start} is not {encoding}; save the file as UTF-8") from error
-    try:
+        text = data.decode(json.detect_encoding(data))
         return JsonFile(file, json.loads(text, object_pairs_hook=_object, parse_constant=_refuse_constant))
+    except UnicodeDecodeError as error:
+        raise UserError(
+            f"{file}: byte {error.start} is not {error.encoding.upper()}; save the file as UTF-8"
+        ) from error
     except json.JSONDecodeError as error:
         raise UserError(f"{file}, line {error.lineno}, column {error.colno}: is not JSON: {error.msg}") from error
     except RecursionError as error:

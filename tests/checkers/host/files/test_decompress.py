@@ -24,7 +24,7 @@ PACKINGS = {
 
 
 @pytest.mark.parametrize("mark", ["", "\ufeff"], ids=["unmarked", "marked"])
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be", "utf-32-le"])
 @pytest.mark.parametrize("end", ["\n", "\r"], ids=["lf", "cr"])
 def test_every_encoding_gives_the_same_text(tmp_path, monkeypatch, mark, encoding, end):
     monkeypatch.setattr(decompress, "BLOCK_BYTES", 1001)
@@ -71,9 +71,13 @@ def test_the_page_is_tried_before_the_history_is_read(tmp_path, capsys):
     assert "page.html: can't be written" in capsys.readouterr().err
 
 
-def test_gzip_that_is_packed_like_no_history_is_checked_by_its_start(tmp_path, monkeypatch):
-    monkeypatch.setattr(decompress, "SAMPLE_BYTES", 1 << 20)
-    path = tmp_path / "history"
-    path.write_bytes(gzip.compress(b"\n" * (1 << 20)) * 40 + b"damaged" * 30_000)
-    with pytest.raises(UserError, match="larger than the limit"):
-        next(read_chunks(path, 45 << 20))
+def test_a_file_within_the_limit_is_read_however_tightly_its_start_is_packed(tmp_path):
+    path, data = tmp_path / "history", b"\n" * (1 << 20) + TEXT.encode()
+    path.write_bytes(gzip.compress(data[: 1 << 20]) + gzip.compress(TEXT.encode(), compresslevel=0))
+    assert data == b"".join(read_chunks(path, len(data)))
+
+
+def test_a_log_that_begins_with_zero_bytes_is_not_taken_for_utf_32(tmp_path):
+    path, data = tmp_path / "log", bytes(100) + TEXT.encode()
+    path.write_bytes(data)
+    assert data == b"".join(read_chunks(path))
