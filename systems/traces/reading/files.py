@@ -11,15 +11,24 @@ from typing import Any, Final
 
 import msgspec
 
-from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX, numbered_lines, read_chunks
+from logproof.checkers.history.formats.json_objects import JsonObjects
+from logproof.checkers.host.files.decompress import (
+    DETECTION_BYTES,
+    UNPACKED_BYTES_MAX,
+    numbered_lines,
+    peek,
+    read_chunks,
+)
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.instance import Instance
-from logproof.systems.traces.lines import Line, rare_garbage_collection
+from logproof.systems.traces.lines import Line, rare_garbage_collection, short_json
 from logproof.systems.traces.logged_values import TIME, as_clock
 from logproof.systems.traces.reading.events import EVENT_KEYS, EXAMPLE, EventReader
 from logproof.systems.traces.reading.settings import Settings, find_settings
 
 OBJECT_START: Final = re.compile(rb'\{\s*"')
+ARRAY_START: Final = re.compile(rb'\s*\[\s*\{\s*"')
+INDENTED_START: Final = re.compile(rb"\s*\{\s*\n.*?(?:\n\}|\Z)", re.DOTALL)
 UNIX_TIME_MIN: Final = 10**9
 UNIT_FACTOR_MIN: Final = 500
 STARTS_MAX: Final = 8
@@ -72,10 +81,10 @@ def read_file(path: Path, reader: EventReader, bytes_max: int) -> Iterator[Line]
     decode = msgspec.json.Decoder(dict).decode
     step_pattern = pattern_of_steps(reader)
     torn: UserError | None = None
-    for number, text in numbered_lines(read_chunks(path, bytes_max), name):
-        if not text.strip(b" \t\r\0\x1a"):
-            continue
-        reader.files_with_text.add(name)
+    for number, text in numbered_texts(read_chunks(path, bytes_max), name, step_pattern):
+        if name not in reader.files_with_text:
+            refuse_wrapped_steps(text, f"{name}:{number}", step_pattern)
+            reader.files_with_text.add(name)
         if torn is not None:
             raise torn
         try:
@@ -98,6 +107,29 @@ def read_file(path: Path, reader: EventReader, bytes_max: int) -> Iterator[Line]
                 line.clock = as_clock(time[0])
                 reader.has_logger_times = True
             yield line
+
+
+def numbered_texts(chunks: Iterator[bytes], name: str, step_pattern: re.Pattern[bytes]) -> Iterator[tuple[int, bytes]]:
+    """The lines that are not blank, or the file's objects if they are in an array or indented, as jq prints them."""
+    start, chunks = peek(chunks, DETECTION_BYTES)
+    indented = INDENTED_START.match(start)
+    if not (ARRAY_START.match(start) or (indented and step_pattern.search(indented[0]))):
+        yield from ((number, text) for number, text in numbered_lines(chunks, name) if text.strip(b" \t\r\0\x1a"))
+        return
+    number = 0
+    for line, text in JsonObjects(name).objects(chunks):
+        number = max(line, number + 1)  # a number identifies its step, so the steps of one line are counted
+        yield number, text
+
+
+def refuse_wrapped_steps(text: bytes, place: str, step_pattern: re.Pattern[bytes]) -> None:
+    """Raise UserError for an object such as {"steps": [...]}, whose steps would be merged like a logger's spans."""
+    logged, _ = find_object(text)
+    if logged is None or logged.keys() & EVENT_KEYS:
+        return
+    for key, value in logged.items():
+        if isinstance(value, list) and sum(bool(step_pattern.search(msgspec.json.encode(item))) for item in value) > 1:
+            raise UserError(f"{place}: the steps are in an array under {short_json(key)}; give only that array")
 
 
 def pattern_of_steps(reader: EventReader) -> re.Pattern[bytes]:

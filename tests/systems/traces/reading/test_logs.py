@@ -5,6 +5,7 @@ logging, two templates of log4j's JsonTemplateLayout, and Rust's tracing-subscri
 """
 
 import json
+from functools import partial
 from itertools import permutations
 from pathlib import Path
 
@@ -43,6 +44,28 @@ def test_the_lines_of_real_loggers(check_log, name):
         check_log(lines[-1][:-1], *lines)
     with pytest.raises(UserError, match=r"log:6: .* no action 'apend'; did you mean append"):
         check_log(*(line.replace("append", "apend") for line in lines))
+
+
+@pytest.mark.parametrize(
+    "write",
+    [json.dumps, partial(json.dumps, indent=2), lambda steps: "\n".join(json.dumps(step, indent=2) for step in steps)],
+    ids=["array", "indented array", "indented objects"],
+)
+def test_steps_in_an_array_or_indented_are_judged_as_lines(check_log, write):
+    lines = (SAMPLES / "slog.txt").read_text().splitlines()
+    steps = [json.loads(line) for line in lines if line.startswith("{") and "listening" not in line]
+    (spec,) = check_log(write(steps)).specs
+    assert (spec.verdict, spec.steps) == ("holds", 6)
+    assert broken_rules(check_log(write([*steps[:-2], steps[-1]]))) == ["isr_has_committed"]
+    with pytest.raises(UserError, match="the text ends within"):
+        check_log(write(steps)[:-1])
+
+
+@pytest.mark.parametrize("indent", [None, 2])
+def test_an_array_within_an_object_is_not_taken_for_one_step(check_log, indent):
+    steps = [{"action": "append", "parameters": {"replica": "a", "record": record}} for record in range(3000)]
+    with pytest.raises(UserError, match='log:1: the steps are in an array under "steps"; give only that array'):
+        check_log(json.dumps({"steps": steps}, indent=indent))
 
 
 def test_settings_rename_events_and_fields(check_log):
