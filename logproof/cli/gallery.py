@@ -5,8 +5,6 @@ from __future__ import annotations
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
-from logproof.checkers.counterexample.file_format import load
-from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.outputs import PAGE, check_output
 from logproof.checkers.results.quantity import quantity
@@ -23,6 +21,8 @@ def add(parser: ArgumentParser) -> None:
 
 
 def describe(name: str) -> dict[str, object]:
+    from logproof.checkers.counterexample.file_format import load  # noqa: PLC0415 - a list of names reads no file
+
     counterexample = load(FOLDER / f"{name}.json")
     variant = variants(find_spec(counterexample.subject))[counterexample.variant]
     bug = " ".join(variant.doc.split())
@@ -53,6 +53,8 @@ def lines(names: list[str], *, is_verbose: bool) -> list[str]:
 
 
 def write_pages(folder: Path, names: list[str]) -> None:
+    from logproof.checkers.counterexample.file_format import load  # noqa: PLC0415
+    from logproof.checkers.counterexample.replay import Replayed, replay  # noqa: PLC0415
     from logproof.reports.pages.counterexample import counterexample_page, index_page  # noqa: PLC0415 - few need pages
 
     folder.mkdir(parents=True, exist_ok=True)
