@@ -69,7 +69,7 @@ def test_correct_runs_raise_no_alarm(seeds, tmp_path):
         world = World(seed)
         recording = record(world, FORMS[seed % len(FORMS)], tmp_path)
         found = check(recording)
-        verdicts[found and found.verdict] += 1
+        verdicts[None if found is None else found.verdict] += 1
         if found is not None:
             assert found.verdict == "holds" or (found.verdict == "unknown" and may_show_too_little(world)), (
                 seed,

@@ -15,6 +15,8 @@ from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 
+KEPT = '{"index":0,"time":1,"process":"earlier","type":"info","f":"crash"}\n'
+
 
 def lines(path: Path) -> list[dict[str, object]]:
     return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
@@ -101,20 +103,20 @@ def test_a_full_disk_leaves_whole_lines_and_is_said(tmp_path: Path, monkeypatch:
 
 
 def test_a_file_that_cannot_be_made_is_named(tmp_path: Path) -> None:
-    with pytest.raises(UserError, match="no/h: can't be written: No such file or directory"):
+    with pytest.raises(UserError, match="no/h: can't be written: there is no directory"):
         Recorder(tmp_path / "no" / "h")
 
 
 def test_a_recording_without_an_event_leaves_what_was_there(tmp_path: Path) -> None:
     path = tmp_path / "h.jsonl"
-    path.write_text("kept", encoding="utf-8")
+    path.write_text(KEPT, encoding="utf-8")
     partial = Recorder(path).partial
     partial.write_text("of an earlier one", encoding="utf-8")
     for _ in range(2):
         with Recorder(path) as recorder:
             pass
         assert "" == recorder.partial_notice
-    assert ("kept", "of an earlier one") == (path.read_text(), partial.read_text())
+    assert (KEPT, "of an earlier one") == (path.read_text(), partial.read_text())
     partial.unlink()
     Recorder(path).close()
     assert [path] == list(tmp_path.iterdir())
@@ -122,12 +124,12 @@ def test_a_recording_without_an_event_leaves_what_was_there(tmp_path: Path) -> N
 
 def test_a_recording_that_breaks_off_stays_beside_what_was_there(tmp_path: Path) -> None:
     path = tmp_path / "h.jsonl"
-    path.write_text("kept", encoding="utf-8")
+    path.write_text(KEPT, encoding="utf-8")
     recorder = Recorder(path)
     recorder.partial.write_text("of an earlier one, and longer than a line of what is recorded\n" * 9, encoding="utf-8")
     with pytest.raises(AssertionError, match="fields of the line's own"), recorder:
         recorder.record(Event("info", "a", "crash", fields={"f": recorder.record(Event("info", "a", "crash"))}))
-    assert ("kept", 1) == (path.read_text(), len(lines(recorder.partial)))
+    assert (KEPT, 1) == (path.read_text(), len(lines(recorder.partial)))
     assert f"what was recorded until then, events: 1, is in {tmp_path}/h.jsonl.partial" == recorder.partial_notice
 
 
