@@ -30,6 +30,7 @@ from logproof.reports.involved_operations import operation_at, references
 from logproof.reports.loss_story import headline
 from logproof.reports.timeline import Timeline, draw_timeline
 from logproof.testing.kept_files import shorten_path
+from logproof.testing.keywords import with_keywords
 from logproof.testing.message import message_look
 
 SHOWN = 3
@@ -54,7 +55,7 @@ def describe_failure(history: History, result: CheckResult) -> str:
     if not names:
         gaps = assessment.conclusion.scope.gaps
         reasons = (gap.reason if gap.what.startswith(UNDECIDED_MODEL) else str(gap) for gap in gaps)
-        return "no verdict: " + "\n".join(map(printable, reasons))
+        return "no verdict: " + "\n".join(printable(with_keywords(reason)) for reason in reasons)
     lines = [*describe_anomalies(history, result, names)]
     is_explained = bool(lines)
     lines += (OTHER_FINDINGS[name] for name in names if name in OTHER_FINDINGS and name != NOT_LINEARIZABLE)
@@ -83,9 +84,9 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
     # The other anomalies follow with their evidence, below the table of the account if they concern it.
     others = {name: evidence for name, evidence in anomalies.items() if name not in in_story}
     if result.account is not None and not {*ACCOUNT_ANOMALIES, "lost_write"}.isdisjoint(others):
-        yield from map(printable, describe_account(result.account, everything=False))
+        yield from (printable(with_keywords(line)) for line in describe_account(result.account, everything=False))
     if anomalies:
-        yield from map(printable, suggestions(result))
+        yield from (printable(with_keywords(advice)) for advice in suggestions(result))
     for name, evidence in others.items():
         yield f"{name} ({len(evidence):,}): {EXPLANATIONS[name]}"
         yield from (f"  {line}" for line in evidence_lines(result, name, SHOWN))

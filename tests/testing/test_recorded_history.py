@@ -142,7 +142,7 @@ def test_lost_write_has_no_verdict_if_the_last_message_was_never_read(history: R
         call.ok({"log": [(0, "a"), (1, "b")]})
     history.assert_no("duplicate")
     assert take_notes() == ["found in the history, and left out by the assertion: unseen"]
-    with pytest.raises(AssertionError, match=r"no verdict: lost_write: nobody has read .* use --ends-early"):
+    with pytest.raises(AssertionError, match=r"no verdict: lost_write: nobody has read .* use ends_early=True"):
         history.assert_no("lost_write")
     history.assert_no("lost_write", ends_early=True)
     with pytest.raises(AssertionError, match="1 of 3 acknowledged messages"):
@@ -265,7 +265,7 @@ def test_the_options_for_logs_are_those_of_the_command(history: RecordedHistory)
         call.ok(0)
     with history.call("commit", {"in-0": 3}, client="app", group="g"):
         pass
-    with pytest.raises(AssertionError, match=r"(?s)What became of one.*part of a running system: use --partial\."):
+    with pytest.raises(AssertionError, match=r"(?s)What became of one.*part of a running system: use partial=True\."):
         history.assert_no()
     history.assert_no(partial=True)
     history.assert_no("missed_by_group", "lost_write", compacted="in", ends_early=True)
