@@ -17,6 +17,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
+from logproof.checkers.history.anomalies.groups.resets import resets
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.events.completeness import COMMITS, declared_kinds, ignored_declarations
@@ -161,7 +162,10 @@ def analyse_logs(history: History, settings: Settings, others: OtherFiles | None
     # A file that only fetches sees the commits of the other files, also those that these have not recorded.
     sees_other_commits = others is not None and (others.commit or not np.any(history.kind == Kind.COMMIT))
     has_all_commits = not settings.partial and not sees_other_commits and COMMITS not in settings.missing
-    return analysis, without_the_past(analysis.history, analysis.is_foreign_key, has_all_commits=has_all_commits)
+    reset_events = analysis.compute_once(resets) if np.any(history.kind == Kind.FETCH) else ()
+    return analysis, without_the_past(
+        analysis.history, analysis.is_foreign_key, reset_events, has_all_commits=has_all_commits
+    )
 
 
 def unchecked_operations(result: CheckResult, ignored: Sequence[str]) -> Iterator[NotExamined]:

@@ -23,6 +23,7 @@ from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
 from logproof.checkers.history.anomalies.allowed import allowed_in, doubts_in
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.anomalies.groups.across_files import analyse_member, check_across_files
+from logproof.checkers.history.anomalies.groups.resets import commits_of_outsiders
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.completeness import REBALANCES, declared_kinds
@@ -303,7 +304,10 @@ def _other_files(order: Order, file: int, histories: Mapping[int, History]) -> O
     )
     late = (commit for number, history in histories.items() if number != file for commit in _late_commits(history))
     topics = frozenset(ledger.logs[log].topic for log in logs.tolist())
-    return OtherFiles(order, file, topics, bool(commit), dict(sorted(late, reverse=True)))  # the lowest one stays
+    outside = (one for number, history in histories.items() if number != file for one in commits_of_outsiders(history))
+    late_commits = dict(sorted(late, reverse=True))  # the lowest one stays
+    outside_commits = dict(sorted(outside, key=lambda one: -one[1]))
+    return OtherFiles(order, file, topics, bool(commit), late_commits, outside_commits)
 
 
 def _late_commits(history: History) -> Iterator[tuple[str, int]]:

@@ -53,6 +53,7 @@ PLOTS: Mapping[str, Plot] = {
     "poll_skip": Plot("It has skipped the messages in between."),
     "nonmonotonic_poll": Plot("It has gone back."),
     "poll_ignores_seek": Plot("It should have begun at offset {seek}."),
+    "poll_ignores_pause": Plot("It has paused that partition."),
     "needless_repeat": Plot("The group has had offset {offset} before."),
     "stalled_group": Plot("After {empty_polls} such polls, the messages from offset {offset} on are still unread."),
     "stalled_commits": Plot("The group never commits what it has read in these {seconds:,} s."),
@@ -213,6 +214,7 @@ def describe_call(model: GroupModel, event: int, key: int) -> str:
         "end_offset": f"asks for the end of {name}, and gets {number}",
         "seek": f"seeks to {number} of {name}",
         "processed": f"has processed {number} of {name}",
+        "pause": f"pauses {name}",
         "fenced": "is fenced",
         "crash": "stops",
     }

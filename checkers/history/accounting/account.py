@@ -148,7 +148,7 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
             [(pipeline.repeated, pipeline.show_repeated) for pipeline in pipelines]
         )
     sends_by_status = np.bincount(ledger.sends.status, minlength=len(Status)).tolist()
-    is_never_read = messages.is_acknowledged & ~fates.is_read & ~fates.is_gone & ~fates.is_abandoned
+    is_never_read = messages.is_acknowledged & ~fates.may_be_read & ~fates.is_gone & ~fates.is_abandoned
     doubts = [NotExamined("a pipeline", text) for pipeline in pipelines if (text := pipeline.doubt())]
     if len(ledger.batches):
         doubts += batches.undecided_differences(ledger)

@@ -1,7 +1,7 @@
 """Decides what became of each message: whether it was read, removed or lost, and by which rows that is known.
 
 `moves` finds what readers have left behind, and `skips` what nothing explains of that. A message is seen if any reader
-received it, and read if the operation of that reader succeeded.
+received it, and read if the operation of that reader succeeded. It may be read if that outcome is unknown.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from logproof.checkers.history.accounting.moves import Readers
 from logproof.checkers.history.accounting.payloads import Payloads, find_payloads
 from logproof.checkers.history.accounting.ranges import union
 from logproof.checkers.history.accounting.skips import Skips
+from logproof.checkers.history.accounting.uncertain_polls import possible_reads
 from logproof.checkers.history.events.grouping import Bools, Ints, first_in_groups, is_group_start, last_in_groups
 from logproof.checkers.history.events.history import NONE
 from logproof.checkers.history.logs.settings import Settings
@@ -88,6 +89,19 @@ class Fates:
         return self.is_read_here if self.payloads is None else self.payloads.with_equals(self.is_read_here)
 
     @cached_property
+    def possible_reads(self) -> Ints:
+        """The rows of the deliveries to operations that have an unknown outcome, and may have succeeded."""
+        return possible_reads(self.readers)
+
+    @cached_property
+    def may_be_read(self) -> Bools:
+        """Whether a message or a copy was delivered to an operation that has succeeded, or may have."""
+        if not len(self.possible_reads):
+            return self.is_read
+        possible = np.bincount(self.messages.of_delivery[self.possible_reads], minlength=len(self.messages)) > 0
+        return self.is_read | (possible if self.payloads is None else self.payloads.with_equals(possible))
+
+    @cached_property
     def is_lost(self) -> Bools:
         """Whether a message was written and never read, although it had to be.
 
@@ -97,7 +111,7 @@ class Fates:
         """
         messages = self.messages
         runs = self.runs
-        is_unread = messages.is_written & ~self.is_read
+        is_unread = messages.is_written & ~self.may_be_read
         if not is_unread.any():
             return is_unread
         lost = self.is_passed
@@ -135,10 +149,10 @@ class Fates:
 
     @cached_property
     def is_abandoned(self) -> Bools:
-        """Whether an acknowledged message was delivered, but only to operations that did not succeed."""
+        """Whether an acknowledged message was delivered, but only to operations that have failed."""
         messages = self.messages
         is_delivered = messages.is_seen if self.payloads is None else self.payloads.with_equals(messages.is_seen)
-        return messages.is_acknowledged & is_delivered & ~self.is_read & ~self.is_contested
+        return messages.is_acknowledged & is_delivered & ~self.may_be_read & ~self.is_contested
 
     @cached_property
     def is_gone(self) -> Bools:

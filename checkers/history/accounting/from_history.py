@@ -103,14 +103,12 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
     sent, senders = rows_at_outcomes(history, [Kind.SEND])
     sends = records_of(marks(sent, senders), _payloads(history, settings, sent), STATUS[outcome[senders]])
     status = np.where(_may_read_aborted(history, settings, polls), Status.UNCERTAIN, Status.CERTAIN)
-    deliveries = records_of(
-        marks(delivered, polls), _payloads(history, settings, delivered), status, may_be_shared=may_be_shared
-    )
+    polled = marks(delivered, polls)
+    deliveries = records_of(polled, _payloads(history, settings, delivered), status, may_be_shared=may_be_shared)
     compacted = compacted_topics(history)
     if compacted or settings.compacted:
         sends = _with_keys(history, sends, sent)
         deliveries = _with_keys(history, deliveries, delivered)
-    is_failed = outcome[polls] != EventType.OK
     return Ledger(
         sources=[Source(history.source, "history", history.index, history.notes, complete=settings.complete)],
         logs=[Log(name, topic_of(name)) for name in history.keys.names],
@@ -125,7 +123,8 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
         resets=Marks.join([_resets(history, outcome, clients), _other_resets(history, clients)]),
         removals=_removals(history),
         blind_spots=marks_of([*_blind_spots(history, outcome, clients)]),
-        failed_polls=marks(delivered[is_failed], polls[is_failed]),
+        failed_polls=polled.where(outcome[polls] != EventType.OK),
+        uncertain_polls=polled.where(outcome[polls] == EventType.INFO),
         compacted=compacted,
         value_at=lambda _, payload: None if payload == NULL else history.decode_value(payload),
         has_polls=bool(np.any(history.type[history.event[history.kind == Kind.POLL]] == EventType.OK)),

@@ -253,6 +253,8 @@ class Ledger:
     """The end offsets that clients of a history have asked for."""
     failed_polls: Marks = field(default_factory=lambda: marks_of([]))
     """The places of deliveries to operations that failed, or whose outcome is unknown."""
+    uncertain_polls: Marks = field(default_factory=lambda: marks_of([]))
+    """Those of `failed_polls` whose outcome is unknown."""
     batches: Ints = field(default_factory=lambda: np.zeros((0, BATCH_COLUMNS), np.int64))
     """The headers that dumps have; see `checkers.history.accounting.batches`."""
     has_polls: bool = True

@@ -43,6 +43,7 @@ MARKS = (
     "ends",
     "answered_ends",
     "failed_polls",
+    "uncertain_polls",
     "resets",
 )
 
@@ -241,6 +242,7 @@ class LedgerBuilder:
             open_transactions=self.open_transactions,
             damage=self.damage,
             failed_polls=marks["failed_polls"],
+            uncertain_polls=marks["uncertain_polls"],
             batches=np.frombuffer(self.batches, np.int64).reshape(-1, BATCH_COLUMNS),
             has_polls=self._has_polls or len(deliveries) > len(marks["failed_polls"]),
         )

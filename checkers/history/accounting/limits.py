@@ -98,7 +98,7 @@ def _unread_messages(fates: Fates) -> Iterator[NotExamined]:
     messages = fates.messages
     if not _must_be_read(fates) or not len(ledger.deliveries):
         return
-    is_unread = messages.is_acknowledged & ~fates.is_read & ~fates.is_gone & ~fates.removal.is_deleted
+    is_unread = messages.is_acknowledged & ~fates.may_be_read & ~fates.is_gone & ~fates.removal.is_deleted
     if fates.removal.logs.any():  # retention and compaction leave the end of a log alone
         is_unread &= ~fates.removal.is_removable | (np.arange(len(messages)) > fates.last_read[messages.log])
     if ledger.log_ends:

@@ -226,7 +226,7 @@ def unseen(fates: Fates) -> Sequence[Evidence]:
     ledger = fates.ledger
     messages = fates.messages
     removal = fates.removal
-    is_unseen = messages.is_acknowledged & ~fates.is_read
+    is_unseen = messages.is_acknowledged & ~fates.may_be_read
     if not ledger.has_polls or not (is_unseen.any() or len(fates.unplaced)):
         return []
     if fates.settings.partial:

@@ -13,6 +13,7 @@ all positions, and so do unsubscribe, close and crash, after which Jepsen uses a
 consumer may start again with the first message of a log. Java's consumer continues where it was, but others look up the
 committed offset again (librdkafka), and without one, auto.offset.reset decides. In a partial history, every
 assignment discards all positions. Messages that were removed on purpose, or that may be aborted, are not skipped.
+Nor are those that the process has polled in an operation which may have succeeded.
 
 Of the tools, only the verifiable ones tell their order. What their readers skip is `passed_over` or `lost_write`.
 """
@@ -40,6 +41,7 @@ from logproof.checkers.history.events.grouping import (
     count_in,
     descending_order,
     is_group_start,
+    last_before,
     number_tuples,
     sort_order,
 )
@@ -99,7 +101,21 @@ class Order:
         is_moved = np.where(steps.is_internal, self._count_resets(Reset.REBALANCES, rows, steps) > 0, starts_over)
         goes_back = steps.delta < 1
         skips_message = count_in(must_be_polled, steps.start + 1, steps.end) > 0
+        if len(fates.possible_reads):
+            must_be_polled[fates.first_at_offset[messages.of_delivery[fates.possible_reads]]] = False
+            skips_others = count_in(must_be_polled, steps.start + 1, steps.end) > 0
+            skips_message &= skips_others | ~self._has_possible_read(steps)
         return steps.where(~is_moved & (goes_back | skips_message))
+
+    def _has_possible_read(self, steps: Steps) -> Bools:
+        """Whether during each step, its process has polled its log in an operation that may have succeeded."""
+        rows = self._ledger.deliveries
+        possible = self.fates.possible_reads
+        track = self._process[rows.client] * len(self._ledger.logs) + rows.log
+        lines = rows.place & LINE_MASK
+        last = last_before(track[steps.after], lines[steps.after] - 1, track[possible], lines[possible])
+        has_read: Bools = (last != NONE) & (lines[possible[last]] > lines[steps.before])
+        return has_read
 
     @cached_property
     def sends(self) -> Steps:

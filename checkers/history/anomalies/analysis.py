@@ -85,6 +85,8 @@ class OtherFiles:
     """Whether the processes may commit offsets."""
     late_commits: Mapping[str, int] = field(default_factory=dict)
     """For each partition, the lowest offset of their commits that have timed out, and so may arrive at any time."""
+    outside_commits: Mapping[tuple[str | None, str], int] = field(default_factory=dict)
+    """For each group and partition, the lowest offset that they commit for no member, as an administrator does."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -241,6 +241,7 @@ ACCOUNT_ANOMALIES: Mapping[str, tuple[Severity, str]] = {
         "A consumer skipped a message that another consumer has received. (LOG-1, OFF-4)",
     ),
     "poll_ignores_seek": ("order", "A consumer's first poll after a seek began at another offset. (OFF-4)"),
+    "poll_ignores_pause": ("order", "A poll returned records of a partition that its consumer had paused."),
     "unassigned_poll": (
         "isolation",
         "A member polled records of a partition that was revoked from it, or was never assigned to it. (GRP-1)",

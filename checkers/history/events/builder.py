@@ -49,6 +49,8 @@ class HistoryBuilder:
         self._open_invokes: dict[int, int] = {}
         self._overlapping_invokes: dict[tuple[int, int], int] = {}
         """By process and function, the open operations that overlap a call with callbacks."""
+        self._crashes: dict[int, int] = {}
+        """By process, the last `crash` that came while it had an open operation."""
         self._count = 0
         self._event_appenders = tuple(self.events[name].append for name, _ in EVENT_COLUMNS)
         self._row_appenders = tuple(self.rows[name].append for name, _ in ROW_COLUMNS)
@@ -101,6 +103,9 @@ class HistoryBuilder:
         """Open an operation of a callback, or a call during which the answer to an asynchronous commit may come."""
         process_code = self.processes.find(process)
         label = process_code, self.functions.find(function)
+        if function == "crash":
+            self._crashes[process_code] = self._count
+        self._abandon_crashed(process_code)
         if label in self._overlapping_invokes:
             self._refuse_second_invoke(process, function, index, self._overlapping_invokes[label])
         earlier = self._open_invokes.get(process_code)
@@ -119,13 +124,28 @@ class HistoryBuilder:
         if self._overlapping_invokes and (process_code, function_code) in self._overlapping_invokes:
             return self._overlapping_invokes.pop((process_code, function_code))
         invoke = self._open_invokes.get(process_code)
-        if invoke is None:
+        if invoke is None and not self._overlapping_invokes:
             return NONE
-        if self.events["function"][invoke] != function_code:
+        if invoke is None or self.events["function"][invoke] != function_code:
             function = self.functions.names[function_code]
-            if function in OF_LISTENERS or (function == "commit" and self._function_of(invoke) in WITH_CALLBACKS):
+            if function == "crash":
+                self._crashes[process_code] = self._count
+            if invoke is None or invoke < self._crashes.get(process_code, NONE) or function in OF_LISTENERS:
+                return NONE
+            if function == "commit" and self._function_of(invoke) in WITH_CALLBACKS:
                 return NONE
         return self._open_invokes.pop(process_code)
+
+    def _abandon_crashed(self, process_code: int) -> None:
+        """Let a process begin anew after a crash. The operations that it had open keep their unknown outcome."""
+        if process_code not in self._crashes:
+            return
+        crash = self._crashes.pop(process_code)
+        if self._open_invokes.get(process_code, crash) < crash:
+            del self._open_invokes[process_code]
+        for label, invoke in [*self._overlapping_invokes.items()]:
+            if label[0] == process_code and invoke < crash:
+                del self._overlapping_invokes[label]
 
     def _refuse_second_invoke(self, process: Json, function: str, index: int, earlier: int) -> NoReturn:
         before = self.events["index"][earlier]

@@ -188,6 +188,7 @@ NEEDS: Mapping[str, tuple[Need, ...]] = {
     ),
     "stalled_commits": (READS, COMMITS, unless(has_times, "no history or verifiable consumer has times")),
     "unfinished_close": (HISTORY, event("close")),
+    "poll_ignores_pause": (HISTORY, event("pause"), HISTORY_READS),
     "poll_ignores_seek": (HISTORY, event("seek"), HISTORY_READS),
     **dict.fromkeys(("sequence_out_of_order", "sequence_repeated"), (event("batch"),)),
     "high_watermark_regression": (event("high_watermark"),),

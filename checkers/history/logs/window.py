@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 import numpy as np
@@ -13,14 +13,16 @@ from logproof.checkers.history.events.grouping import Bools, number_pairs
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
 
 
-def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits: bool) -> History:
+def without_the_past(
+    history: History, is_foreign_key: Bools, resets: Collection[int] = (), *, has_all_commits: bool
+) -> History:
     """The history in which results that unrecorded operations may explain are mere observations.
 
     These are the records of foreign keys at offsets that no acknowledgement has. Unless the history has all commits,
     they are also the fetches of offsets that the group had not committed in it. And automatic commits have no call
     that could be put in order, so they and the fetches that show them are left to the rules about groups.
     """
-    of_automatic_commits = list(_rows_of_automatic_commits(history))
+    of_automatic_commits = list(_rows_of_automatic_commits(history, resets))
     if has_all_commits and not is_foreign_key.any() and not of_automatic_commits:
         return history
     kind = history.kind.copy()
@@ -37,10 +39,10 @@ def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits
     return replace(history, kind=kind)
 
 
-def _rows_of_automatic_commits(history: History) -> Iterator[int]:
+def _rows_of_automatic_commits(history: History, resets: Collection[int]) -> Iterator[int]:
     """Yield the rows of commits without an invoke, and of the fetches that may show such a commit, recorded or not.
 
-    A group commits automatically unless it has commits and invokes all of them.
+    A group commits automatically unless it has commits and invokes all of them. The events `resets` are not its own.
     """
     is_commit = history.kind == Kind.COMMIT
     is_reported = is_commit & ((history.type != EventType.INVOKE) & (history.partner == NONE))[history.event]
@@ -54,7 +56,11 @@ def _rows_of_automatic_commits(history: History) -> Iterator[int]:
         return string_field(history, int(history.event[row]), "group"), int(history.key[row]), int(history.offset[row])
 
     reports = {label_of(row) for row in reported if history.type[history.event[row]] != EventType.FAIL}
-    invoking = {string_field(history, event, "group") for event in np.unique(history.event[is_commit]).tolist()}
+    outcomes = np.unique(np.maximum(history.event[is_commit], history.partner[history.event[is_commit]])).tolist()
+    calls = (
+        event for outcome in outcomes if outcome not in resets for event in (outcome, int(history.partner[outcome]))
+    )
+    invoking = {string_field(history, event, "group") for event in calls if event != NONE}
     invoking -= {group for group, _, _ in reports}
     polls = FirstPolls(history)
     for row in fetches:

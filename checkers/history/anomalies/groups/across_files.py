@@ -13,7 +13,11 @@ from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, m
 from logproof.checkers.history.anomalies.groups.overlaps import overlapping_owners_across_files
 from logproof.checkers.history.anomalies.groups.owners import two_owners_across_files
 from logproof.checkers.history.anomalies.groups.processing import commits_before_processing
-from logproof.checkers.history.anomalies.groups.regressions import regressions_across_files, regressions_of_tool
+from logproof.checkers.history.anomalies.groups.regressions import regressions_of_tool
+from logproof.checkers.history.anomalies.groups.regressions_across_files import (
+    regressions_across_files,
+    vanished_across_files,
+)
 from logproof.checkers.history.anomalies.groups.unassigned import unassigned_commits_across_files
 from logproof.checkers.history.anomalies.groups.unexplained_offsets import unexplained_offsets
 from logproof.checkers.history.anomalies.groups.work import work_across_files
@@ -47,7 +51,7 @@ def check_across_files(order: Order, histories: Sequence[Analysis], members: Seq
     results: dict[str, list[Case | NotExamined]] = {
         "two_owners": [*map(Case, two_owners_across_files(analyses)), *overlapping_owners_across_files(works)],
         "unassigned_commit": [*unassigned_commits_across_files(models)],
-        "committed_offset_regression": [*regressions_across_files(works)],
+        "committed_offset_regression": [*regressions_across_files(works), *vanished_across_files(models)],
         "commit_beyond_end": [*commits_beyond_end_across_files(models, order.fates)],
         "commit_before_processing": [*commits_before_processing(models[: len(histories)])],
     }

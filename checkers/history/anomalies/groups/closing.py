@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel
+from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import begin_of
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.history.events.history import EventType
@@ -18,16 +18,18 @@ CLOSE_SECONDS_MAX = 60
 
 
 def unfinished_close(model: GroupModel) -> Iterator[Case | NotExamined]:
-    """Calls of `close` that failed or timed out after the faults, or that are still open when the history ends."""
+    """Calls of `close` that failed or timed out after the faults, or that are open until a crash or the end."""
     history = model.history
     outcome = model.analysis.outcome
     if model.healed_at is None:
         return
+    crashes_of = grouped(np.flatnonzero(events_of(history, "crash")).tolist(), history.process.item)
     for event in np.flatnonzero(events_of(history, "close") & (outcome > EventType.OK)).tolist():
         is_open = history.type[event] == EventType.INVOKE
         begin = begin_of(history, event)
-        last = len(history) - 1 if is_open else event
-        if not is_open and (begin == event or event < model.healed_at):
+        crashes = crashes_of.get(int(history.process[event]), ())
+        last = next((crash for crash in crashes if crash > event), len(history) - 1) if is_open else event
+        if (not is_open and begin == event) or last < model.healed_at:
             continue
         process = model.process_name(model.consumers.at(event))
         seconds = model.seconds_between(max(begin, model.healed_at), last)

@@ -16,6 +16,7 @@ from logproof.checkers.history.anomalies.groups.closing import unfinished_close
 from logproof.checkers.history.anomalies.groups.commits import commit_beyond_end, stalled_commits
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, model_of
 from logproof.checkers.history.anomalies.groups.overlaps import overlapping_owners
+from logproof.checkers.history.anomalies.groups.pauses import poll_ignores_pause
 from logproof.checkers.history.anomalies.groups.processing import commit_before_processing
 from logproof.checkers.history.anomalies.groups.progress import stalled_group
 from logproof.checkers.history.anomalies.groups.repeats import needless_repeat
@@ -36,6 +37,7 @@ GROUP_RULES: Final[dict[str, Callable[[GroupModel], Iterable[Case | NotExamined]
     "stalled_group": stalled_group,
     "stalled_commits": stalled_commits,
     "poll_ignores_seek": unconfirmed_seeks,
+    "poll_ignores_pause": poll_ignores_pause,
     "unfinished_close": unfinished_close,
 }
 

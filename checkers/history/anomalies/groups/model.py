@@ -117,10 +117,11 @@ class GroupModel:
 
     @cached_property
     def _is_of_member(self) -> Bools:
-        """Whether each event is of a process that names a group, has a listener, or seeks."""
+        """Whether each event is of a process that names a group, has a listener, seeks or pauses."""
         processes = [owner.process for owner in self.tenures.reports if isinstance(owner, Consumer)]
         processes += {tenure.consumer.process for tenure in self.tenures.all}
         processes += {consumer.process for consumer, _ in self.seeks}
+        processes += {consumer.process for consumer in self.pauses}
         return np.isin(self.history.process, [*self.consumers.in_groups, *processes])
 
     @cached_property

@@ -18,6 +18,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise, starmap
 
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
+from logproof.checkers.history.anomalies.groups.resets import has_reset
 from logproof.checkers.history.anomalies.groups.steps import Delivery
 from logproof.checkers.history.anomalies.groups.work import Work, work_of
 from logproof.checkers.history.events.completeness import REBALANCES, SEEKS, undeclared
@@ -232,6 +233,9 @@ def judge_crossing(one: Work, other: Work) -> Case | None:
     _, name = one.partition
     other_files = filter(None, (work.model.analysis.others for work in (one, other)))
     if any(files.late_commits.get(name) in (one.first_offset, other.first_offset) for files in other_files):
+        return None
+    later_start = max(one.first_offset, other.first_offset)
+    if any(has_reset(work.model, work.tenure.consumer.group, work.tenure.key, later_start) for work in (one, other)):
         return None
     places = [model.place(commit.event) for model, commit in filter(None, (one.last_commit, other.last_commit))]
     evidence = describe_owners(one, other) | {"operations": places}

@@ -1,9 +1,9 @@
 """Committed offsets of groups that go back in real time.
 
 A commit or a fetch goes back if another one with a higher offset came before it, and nothing has lowered the offset in
-between. Only these lower it: a commit after a seek of its member, a commit that a higher one has overtaken, and one
-that has timed out, since it may arrive at any later time. Within one tenure, a member's own commits go back only
-after a seek.
+between. Only these lower it: a commit after a seek of its member, a reset of the empty group, a commit that a higher
+one has overtaken, and one that has timed out, since it may arrive at any later time. Within one tenure, a member's own
+commits go back only after a seek.
 
 Source: the offset store as a register per group and key (OFF-1); ours. The tests compare this with a search for an
 execution of a correct group.
@@ -13,7 +13,7 @@ Left out: groups whose offsets expire or are deleted. A null offset that is read
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
@@ -25,8 +25,8 @@ from logproof.checkers.history.accounting.ledger import LINE_BITS, Reset, Status
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.backlogs import is_of_tool
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, GroupPartition, grouped, model_of
+from logproof.checkers.history.anomalies.groups.resets import follows_reset_elsewhere, resets
 from logproof.checkers.history.anomalies.groups.steps import NOWHERE, Consumer, OffsetOperation
-from logproof.checkers.history.anomalies.groups.work import Work
 from logproof.checkers.history.events.completeness import COMMITS, REBALANCES
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.history.events.history import NONE, Json
@@ -57,6 +57,7 @@ class StoredOffset:
         for operation in (*commits, *(one for one in self._operations if not one.commits)):
             higher = own_predecessors.get(operation) or self.higher_before(operation)
             is_fall = higher is not None and not self.follows_seek(operation, higher)
+            is_fall = is_fall and operation.event not in model.analysis.compute_once(resets)
             if operation.is_reported and (seek := self._seeks.get(operation, last_seeks.get(operation.consumer))):
                 self._seeks[operation] = seek
                 last_seeks[operation.consumer] = seek
@@ -100,7 +101,7 @@ class StoredOffset:
             if precedes(other, operation):
                 lowering = self._lowering_between(other, operation)
                 if lowering is None:
-                    return other
+                    return None if follows_reset_elsewhere(self._model, other, operation) else other
                 horizon = max(horizon, lowering.begin if lowering.end is not None else last)
             place -= 1
         return None
@@ -150,7 +151,7 @@ class StoredOffset:
         """
         model = self._model
         has_all_commits = not model.settings.partial and COMMITS not in model.settings.missing
-        if not operation.commits and has_all_commits and any(one.commits for one in self._operations):
+        if not operation.commits and has_all_commits and self._has_commits_of_members:
             return False
         sender = model.senders.consumer(operation)
         seekers = {sender}
@@ -164,6 +165,11 @@ class StoredOffset:
                 if seek.offset is None or seek.offset <= operation.offset:
                     self._seeks[operation] = min(seek.end, self._seeks.get(operation, NEVER))
         return operation in self._seeks
+
+    @cached_property
+    def _has_commits_of_members(self) -> bool:
+        reset_events = self._model.analysis.compute_once(resets)
+        return any(one.commits and one.event not in reset_events for one in self._operations)
 
     def _last_read(self, consumer: Consumer, operation: OffsetOperation) -> int:
         """When a consumer last read before an offset was committed. It may commit its old position after a seek."""
@@ -308,26 +314,3 @@ def regressions_of_tool(model: GroupModel) -> Iterator[Case]:
         between = (delivery for delivery in deliveries if higher.event < delivery.end < operation.event)
         if model.deliveries and not any(delivery.offsets[0] < operation.offset for delivery in between):
             yield Case(with_operations(model, higher, operation))
-
-
-def regressions_across_files(works: Sequence[Work]) -> Iterator[Case]:
-    """Commits below the offset at which their member began to read, and which another file has committed."""
-    for (group, _), rivals in grouped(works, lambda work: work.partition).items():
-        if group is None:
-            continue
-        finished = grouped((work for work in rivals if work.last_commit), lambda work: work.committed)
-        for work in rivals:
-            model = work.model
-            first = work.deliveries[0]
-            former = (other.last_commit for other in finished.get(work.first_offset, ()) if other.model is not model)
-            predecessor = next(former, None)
-            commits = (commit for commit in work.commits if commit.begin >= work.tenure.begin.event)
-            lower = next((commit for commit in commits if commit.offset < work.first_offset), None)
-            if (
-                predecessor
-                and lower
-                and not model.seeks_between(first.consumer, first.key, NONE, max(lower.event, first.end))
-            ):
-                file, higher = predecessor
-                places: Json = [file.place(higher.event), model.place(lower.event)]
-                yield Case(describe_regression(model, higher, lower) | {"operations": places})

@@ -7,7 +7,7 @@ import pytest
 import logproof
 from tests.checkers.history.anomalies.test_plain_rules import Chaos
 
-SHOWING = {132: "unseen", 177: "nonmonotonic_poll", 280: "duplicate", 301: "precommitted_read", 327: "unseen"}
+SHOWING = {132: "unseen", 177: "nonmonotonic_poll", 280: "duplicate", 301: "precommitted_read", 345: "unseen"}
 """Seeds with a finding that needs the rules for failed polls, for sends of unknown outcome, or for whole histories."""
 
 

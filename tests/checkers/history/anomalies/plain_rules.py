@@ -1,6 +1,7 @@
 """Jepsen's rules for Kafka written plainly, over lists of events and dicts: slow, and an oracle for small histories.
 
 Source: jepsen.tests.kafka, in its own order: writers and readers, version orders, then one function for each finding.
+Ours: what an operation with an unknown outcome has polled is neither lost nor skipped, unless it must have aborted.
 """
 
 from __future__ import annotations
@@ -67,6 +68,27 @@ class PlainRules:
                     if offset is not None and (not committed or self.must_have_committed(event)):
                         self.log.setdefault(key, {}).setdefault(offset, []).append(value)
         self.order = {key: [log[offset][-1] for offset in sorted(log)] for key, log in self.log.items()}
+        maybe = [row for index, event in self.completions if self.may_have_committed(index) for row in reads(event)]
+        self.maybe_read = {(key, value) for key, _, value in maybe}
+        self.maybe_read_at = {(key, offset) for key, offset, _ in maybe}
+
+    def may_have_committed(self, index: int) -> bool:
+        """Whether an outcome is unknown, unless readers have passed one of its sends, and seen none."""
+        if self.history[index]["type"] != "info":
+            return False
+        seen = {row for _, event in self.completions for row in reads(event)}
+        values = {(key, value) for key, _, value in seen}
+        own = [*sends(self.history[index])]
+        if self.must_have_committed(self.history[index]):
+            return True
+        if any((key, value) in values if at is None else (key, at, value) in seen for key, at, value in own):
+            return True
+        later = [row for other, event in self.completions if other > index for row in sends(event) if row in seen]
+        return not any(
+            other == key and (offset is None or offset < at)
+            for key, offset, _ in own
+            for other, at, _ in (later if offset is None else seen)
+        )
 
     def named_values(self, key: str) -> list[Any]:
         """The value that evidence names for each offset. Of several, it is one that was read, or else acknowledged."""
@@ -146,7 +168,11 @@ class PlainRules:
             for event in self.history
         )
         for (key, value), writer in self.writer.items():
-            if polled and self.history[writer]["type"] == "ok" and (key, value) not in self.ok_reader:
+            if (
+                polled
+                and self.history[writer]["type"] == "ok"
+                and (key, value) not in {*self.ok_reader, *self.maybe_read}
+            ):
                 unseen.setdefault(key, []).append(value)
         for key, values in unseen.items():
             writers = [self.writer[key, value] for value in values]
@@ -168,7 +194,7 @@ class PlainRules:
         reader = min(self.ok_reader[key, value] for value, index in polled.items() if index == bound)
         for value, index in last.items():
             writer = self.writer.get((key, value))
-            if index > bound or (key, value) in self.ok_reader or writer is None:
+            if index > bound or (key, value) in {*self.ok_reader, *self.maybe_read} or writer is None:
                 continue
             if self.must_have_committed(self.history[writer]):
                 yield (
@@ -210,10 +236,22 @@ class PlainRules:
                 if before is not None:
                     step = self.step(key, (before[1], values[0]), [before[0], index])
                     restarts = assigned.get(event["process"], -1) > before[0] and self.place(key, values[0]) == 0
-                    if step is not None and not restarts:
+                    if step is not None and not restarts and not self.passes_own_reads(step[1], event["process"]):
                         yield anomaly_name(step[0], "poll"), step[1]
                 if event["type"] == "ok":
                     last[event["process"], key] = (index, values[-1])
+
+    def passes_own_reads(self, step: dict[str, Any], process: Any) -> bool:
+        """Whether a process has polled during a skip with an unknown outcome, and skips only what may be read."""
+        key, (first, last) = step["key"], step["operations"]
+        has_polled = any(
+            self.history[index]["process"] == process and key in by_key(reads(self.history[index]))
+            for index, _ in self.completions
+            if first < index < last and self.may_have_committed(index)
+        )
+        start = self.place(key, step["values"][0]) or 0
+        skipped = sorted(self.log[key])[start + 1 : start + step["delta"]]
+        return has_polled and step["delta"] > 1 and all((key, offset) in self.maybe_read_at for offset in skipped)
 
     def external_sends(self) -> Iterator[tuple[str, dict[str, Any]]]:
         """Steps of a producer from one transaction to the next."""

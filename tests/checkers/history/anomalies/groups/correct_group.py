@@ -10,6 +10,8 @@ This is a slow search for such an execution, for one partition. It imports nothi
    done with the revocation. Only the owner's commit succeeds, and it is stored before the next grant.
    One that times out may be stored at any later time, or never.
 4. A fetch returns the stored offset.
+5. While all members that have had the partition are closed, an administrator may store any offset.
+6. A poll returns nothing from the pause of its member to its resume or its next assignment.
 
 A step happens between the lines that begin and end its call, and files have no order among each other. A commit without
 an invoke was sent at any earlier time, in the order of the reports, and at most two minutes before the last poll.
@@ -20,6 +22,7 @@ from typing import NamedTuple
 
 IN_FLIGHT_NS = 120 * 10**9
 NEVER = float("inf")
+ADMINISTRATOR = "administrator"
 
 
 @dataclass(eq=False)
@@ -71,6 +74,8 @@ class Group:
     unstored: int = 0
     """The number of successful commits that are under way."""
     members: tuple = ()
+    present: frozenset = frozenset()
+    paused: frozenset = frozenset()
 
     def member(self, name):
         return dict(self.members).get(name, Member())
@@ -102,6 +107,7 @@ def take(group, step, unrecorded):  # noqa: PLR0911 - one case for each step
         case "assigned", grant:
             stays = group.owner is grant and group.previous_owner is member.grant
             positions = frozenset((group.stored or 0, *(member.positions if stays else ())))
+            group = replace(group, present=group.present | {step.member}, paused=group.paused - {step.member})
             return group.with_member(
                 step.member, Member(grant, positions, min(positions), member.ceiling, is_looking_up=True)
             )
@@ -111,7 +117,8 @@ def take(group, step, unrecorded):  # noqa: PLR0911 - one case for each step
             return group.with_member(step.member, member.after_seek(offset))
         case "poll", (first, last):
             is_next = first in member.positions or (may_seek and first <= max(member.positions, default=-1))
-            return group.with_member(step.member, member.after_poll(first, last)) if is_next else None
+            is_possible = is_next and step.member not in group.paused
+            return group.with_member(step.member, member.after_poll(first, last)) if is_possible else None
         case "send", (offset, succeeds):
             is_reached = (0 if may_seek else member.floor) <= offset <= max((member.ceiling, *member.positions))
             if not is_reached or member.has_revoked or group.owner is None or group.owner is not member.grant:
@@ -123,6 +130,20 @@ def take(group, step, unrecorded):  # noqa: PLR0911 - one case for each step
             return replace(group, unstored=group.unstored - succeeds).with_stored(offset)
         case "fetch", offset:
             return group if group.stored == offset else None
+    return take_rare(group, step)
+
+
+def take_rare(group, step):
+    """As `take`, for the steps that don't depend on a position."""
+    match step.name:
+        case "pause":
+            return replace(group, paused=group.paused | {step.member})
+        case "resume":
+            return replace(group, paused=group.paused - {step.member})
+        case "close":
+            return replace(group, present=group.present - {step.member})
+        case "reset":
+            return None if group.present else group.with_stored(step.value)
     raise ValueError(step)
 
 
@@ -183,6 +204,8 @@ def steps_in_file(file, events, key):
             polled_at[member] = event["time"]
             offsets = [offset for offset, _ in value[0][1].get(key, ())]
             yield from [Step("poll", member, (offsets[0], offsets[-1]), file, begin, line)] if offsets else ()
+        elif function == "close" or (function in ("pause", "resume") and {key, key.rpartition("-")[0]} & {*value}):
+            yield Step(function, member, None, file, begin, line)
         elif event["type"] == "fail" or key not in (value or ()):
             continue
         elif function == "assigned":
@@ -192,8 +215,8 @@ def steps_in_file(file, events, key):
             grants[member].is_revoked_in_order = not event.get("lost")
             done_by = next((at for at in range(line, len(events)) if events[at]["f"] == "assigned"), NEVER) - 0.5
             yield Step("revoked", member, None, file, line, line if event.get("lost") else done_by)
-        elif function in ("seek", "fetch"):
-            yield Step(function, member, value[key], file, begin, line)
+        elif function in ("seek", "fetch") or member == ADMINISTRATOR:
+            yield Step("reset" if function == "commit" else function, member, value[key], file, begin, line)
         elif function == "commit":
             oldest = polled_at.get(member, -NEVER) - IN_FLIGHT_NS
             first = sum(other["time"] <= oldest for other in events) - 0.5 if begin is None else begin

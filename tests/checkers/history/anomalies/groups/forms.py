@@ -196,6 +196,8 @@ def events_of(step, form):
         return call(step.client, "send", [["send", key, value]], [["send", key, [offset, value]]], {})
     if step.action == "end_offset":
         return call(step.client, "end_offset", [*step.value], step.value, {})
+    if step.action == "reset":
+        return call(step.client, "commit", step.value, step.value, {"group": GROUP})
     if step.action == "fetch":
         return call(step.client, "fetch", [*step.value], step.value, {"group": GROUP})
     if step.action == "poll":

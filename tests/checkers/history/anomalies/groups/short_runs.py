@@ -5,6 +5,7 @@ Nothing here says whether a run is correct: a wrong step may be harmless, or lea
 
 from random import Random  # noqa: TID251 - always with a seed
 
+from tests.checkers.history.anomalies.groups.correct_group import ADMINISTRATOR
 from tests.checkers.history.anomalies.groups.runs import KEPT as KEY
 from tests.checkers.history.anomalies.groups.runs import TOPIC, Run, Step
 
@@ -25,7 +26,7 @@ class Group:
         self.owner = None
         self.former_owner = None
         self.stored = [0]
-        self.floor = 0
+        self.closed = set()
         self.timed_out = None
 
     def add(self, client, action, value=None, *, succeeds=True):
@@ -69,7 +70,8 @@ class Group:
         is_expelled = former not in (None, self.owner) and self.chance.random() < 0.2
         if former is not None and not is_expelled:
             self.add(former, "revoked", [KEY])
-        if self.owner not in self.generations:
+        if self.owner not in self.generations or self.owner in self.closed:
+            self.closed.discard(self.owner)
             self.add(self.owner, "subscribe", [TOPIC])
         self.generations[self.owner] = max(self.generations.values(), default=0) + 1
         self.add(self.owner, "assigned", [KEY])
@@ -101,6 +103,28 @@ class Group:
     def go_back(self):
         self.positions[self.owner] = max(self.positions[self.owner] - self.chance.randint(1, 3), 0)
         self.read()
+
+    def reset(self):
+        self.stored.append(self.chance.randint(0, max(self.stored[-1] - 1, 0)))
+        self.add(ADMINISTRATOR, "reset", {KEY: self.stored[-1]})
+
+    def reset_empty_group(self):
+        self.add(self.owner, "revoked", [KEY])
+        for member in self.generations:
+            self.add(member, "close")
+        self.reset()
+        self.owner = self.former_owner = None
+        self.closed = set(self.generations)
+        self.hand_over()
+
+    def reset_busy_group(self):
+        if self.stored[-1]:
+            self.reset()
+
+    def poll_while_paused(self):
+        self.add(self.owner, "pause", [KEY])
+        self.poll()
+        self.add(self.owner, "resume", [KEY])
 
     def former_owner_commits(self):
         if self.former_owner not in (None, self.owner):

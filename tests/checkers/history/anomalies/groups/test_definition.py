@@ -20,11 +20,11 @@ def events_for_the_search(run, form):
     return {name: [event for event in events if event.get("group") == GROUP] for name, events in files.items()}
 
 
-def compare(seed, wrong_step, folder, **choices):
+def compare(seed, wrong_step, folder, left_out=(), **choices):
     """The form and the run of a seed, the result of `check`, and whether the search explains the recording."""
     form = replace(draw_form(Random(f"{seed} {wrong_step}")), processing="none", **choices)  # noqa: S311 - seeded
     is_blind = form.is_tool or form.commits == "unrecorded"
-    left_out = ("seek", "time_out") if form.is_tool else ("time_out",) * is_blind
+    left_out += ("seek", "time_out") if form.is_tool else ("time_out",) * is_blind
     run = generate(seed, wrong_step, left_out=left_out, long_wait_ms=10 if form.commits == "late callback" else 200_000)
     recording = record(run, form, folder)
     result = check_history(recording.paths, **recording.options, ends_early=True)
@@ -73,6 +73,25 @@ def test_one_file_holds_if_and_only_if_it_is_explained(wrong_step, seeds, tmp_pa
     different = [seed for passed, accused, _ in outcomes for seed in (*passed, *accused)]
     assert len(different) <= len(seeds) // 50, different
     assert sum(unexplained for _, _, unexplained in outcomes)
+
+
+@seeds(12, 300)
+def test_a_reset_of_the_empty_group_is_explained_and_holds(seeds, tmp_path):
+    for seed in seeds:
+        layout = ("events", "rows")[seed % 2]
+        form, _, result, has_explanation = compare(seed, "reset_empty_group", tmp_path, layout=layout)
+        lacks_commits = form.commits == "unrecorded" and "use --missing commits" in str(result.scope.gaps)
+        assert (has_explanation, result.verdict) == (True, "unknown" if lacks_commits else "holds"), (seed, form)
+
+
+@seeds(6, 100)
+@pytest.mark.parametrize("wrong_step", ["reset_busy_group", "poll_while_paused"])
+def test_a_reset_of_a_busy_group_and_a_poll_in_a_pause_are_not_explained(wrong_step, seeds, tmp_path):
+    """After a seek or a timeout, the administrator may be an observer of the lower commit."""
+    choices = {"has_one_file": True, "layout": "events", "commits": "invoked", "left_out": ("seek", "time_out")}
+    passed, accused, unexplained = disagreements(seeds, wrong_step, tmp_path, **choices)
+    assert (passed, accused) == ([], [])
+    assert unexplained
 
 
 @seeds(5, 150)
