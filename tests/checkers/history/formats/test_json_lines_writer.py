@@ -15,7 +15,8 @@ from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 
-KEPT = '{"index":0,"time":1,"process":"earlier","type":"info","f":"crash"}\n'
+EARLIER = '{"index":0,"time":0,"process":"a","type":"info","f":"crash"}\n'
+"""A history that logproof has written."""
 
 
 def lines(path: Path) -> list[dict[str, object]]:
@@ -109,14 +110,14 @@ def test_a_file_that_cannot_be_made_is_named(tmp_path: Path) -> None:
 
 def test_a_recording_without_an_event_leaves_what_was_there(tmp_path: Path) -> None:
     path = tmp_path / "h.jsonl"
-    path.write_text(KEPT, encoding="utf-8")
+    path.write_text(EARLIER, encoding="utf-8")
     partial = Recorder(path).partial
     partial.write_text("of an earlier one", encoding="utf-8")
     for _ in range(2):
         with Recorder(path) as recorder:
             pass
         assert "" == recorder.partial_notice
-    assert (KEPT, "of an earlier one") == (path.read_text(), partial.read_text())
+    assert (EARLIER, "of an earlier one") == (path.read_text(), partial.read_text())
     partial.unlink()
     Recorder(path).close()
     assert [path] == list(tmp_path.iterdir())
@@ -124,12 +125,12 @@ def test_a_recording_without_an_event_leaves_what_was_there(tmp_path: Path) -> N
 
 def test_a_recording_that_breaks_off_stays_beside_what_was_there(tmp_path: Path) -> None:
     path = tmp_path / "h.jsonl"
-    path.write_text(KEPT, encoding="utf-8")
+    path.write_text(EARLIER, encoding="utf-8")
     recorder = Recorder(path)
     recorder.partial.write_text("of an earlier one, and longer than a line of what is recorded\n" * 9, encoding="utf-8")
     with pytest.raises(AssertionError, match="fields of the line's own"), recorder:
         recorder.record(Event("info", "a", "crash", fields={"f": recorder.record(Event("info", "a", "crash"))}))
-    assert (KEPT, 1) == (path.read_text(), len(lines(recorder.partial)))
+    assert (EARLIER, 1) == (path.read_text(), len(lines(recorder.partial)))
     assert f"what was recorded until then, events: 1, is in {tmp_path}/h.jsonl.partial" == recorder.partial_notice
 
 
