@@ -45,7 +45,7 @@ def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Pa
         word
         for name, value in run["origin"].items()
         if value not in (None, [], "cluster")
-        for word in (f"--{name}", value)
+        for word in ("--bug" if name == "mutant" else f"--{name}", value)
     ]
     assert logproof("simulate", "cluster", *options, "--save", again)[0] == 1
     assert again.read_bytes() == saved.read_bytes()
