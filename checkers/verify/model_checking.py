@@ -62,7 +62,8 @@ def checks() -> Iterator[GuaranteeCheck]:
     for spec in all_specs():
         evidence = evidence_of(spec)
         fixed = fixed_check(spec, evidence)
-        yield fixed
+        if select(spec, liveness=False).names:
+            yield fixed
         violations = list(expected_violations(spec))
         searched = min(violations, key=partial(cost_of_search, fixed.group), default=None)
         for expected in violations:
