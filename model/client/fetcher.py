@@ -89,6 +89,7 @@ class ConsumerSwitches:
         kafka_guard="TopicPartitionState.maybeValidatePosition",
         violates="no_record_is_skipped",
         missed_by_contracts=misses.TRACE_ENDS,
+        missed_by_histories=misses.AFTER_UNCLEAN_ELECTION,
     )
     """Before KIP-320: after a change of the leader, the consumer doesn't check whether its position still exists."""
     preferred_replica_kept: bool = bug(
@@ -103,6 +104,7 @@ class ConsumerSwitches:
         finding="stale-buffer",
         without_harm="no run has lost records in a buffer during an unclean election; the spec `end_to_end` has",
         missed_by_contracts=misses.TRACE_ENDS,
+        missed_by_histories=misses.AFTER_UNCLEAN_ELECTION,
     )
     """Only the position is checked at a new leader, and not the records in the buffer (Apache Kafka 4.4)."""
 

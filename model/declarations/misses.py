@@ -20,6 +20,7 @@ UNKNOWN_LIMITS: Final = "the contracts know neither the retention time nor group
 
 # for `missed_by_histories`
 UNREAD_AT_THE_END: Final = "unread records, but only if it lasts to the end while records wait, which these runs lack"
+AFTER_UNCLEAN_ELECTION: Final = "skipped or replaced records, but only after an unclean election, which these runs lack"
 AS_AFTER_A_FAULT: Final = "a refused request or a further rebalance, as after a fault"
 UNCOMMITTED_REPEAT: Final = "at most a repeat of records that were not committed"
 STATE_OF_COORDINATOR: Final = "nothing: a history lacks the coordinator's members, generations and limits"

@@ -37,7 +37,9 @@ class Switches:
     )
     """A partition's owner is known by its epoch, and the next owner's must be larger (Apache Kafka 4.4)."""
     simple_group_stays: bool = bug(
-        kafka_guard="GroupMetadataManager.getOrMaybeCreatePersistedConsumerGroup", scripts="GRP-4"
+        kafka_guard="GroupMetadataManager.getOrMaybeCreatePersistedConsumerGroup",
+        scripts="GRP-4",
+        missed_by_histories=misses.UNREAD_AT_THE_END,
     )
     """A coordinator that reads a committed offset first refuses the records of a KIP-848 group (KAFKA-20254)."""
     # offsets
