@@ -35,7 +35,7 @@ def test_the_scenario_fails_only_in_another_order_with_acks_1_and_its_run_is_dra
     result.assert_outcomes(passed=2, failed=1)
     assert "FAILED test_as_shown.py" in result.stdout.str()
     replay = shlex.split(re.search(r"logproof (replay .*)", result.stdout.str())[1])
-    assert logproof(*replay)[0] == 0
+    assert logproof(*replay)[0] == 2  # the run breaks no guarantee, and replay does not repeat the test
     assert "<svg" in (pytester.path / replay[-1]).read_text(encoding="utf-8")
 
 

@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 from hypothesis import Phase, settings
 
+from logproof.checkers.host.begun import collecting
 from logproof.checkers.reference.bugs import all_bugs, further_runs
 from logproof.checkers.reference.spec_controls import FURTHER_SPEC_CONTROLS, find_refusal
 from logproof.checkers.simulator.scripted import cluster as scripted
@@ -55,6 +56,6 @@ def test_hypothesis_finds_the_bug_of_each_property(test, monkeypatch):
     monkeypatch.setattr(scripted, "cluster_with", partial(cluster_with, bug=test.fails_with))
     patient = settings(test._hypothesis_internal_use_settings, max_examples=100, phases=[Phase.generate], database=None)
     monkeypatch.setattr(test, "_hypothesis_internal_use_settings", patient)
-    with pytest.raises(AssertionError) as failure:
+    with collecting({}), pytest.raises(AssertionError) as failure:  # nobody is to judge the cluster with the bug
         test()
     assert failure.traceback[-1].name == test.__name__

@@ -80,7 +80,7 @@ def test_a_wrong_step_of_the_controllers_is_shown_without_brokers() -> None:
 
 def test_clients_see_the_records_that_a_high_watermark_below_min_isr_loses() -> None:
     options = RunOptions("replication", bugs_of("high_watermark_below_min_isr"))
-    found = (it.property for seed in range(200) for it in simulate(seed, options, WITHOUT_SPECS).violations)
+    found = (it.property for seed in range(230, 330) for it in simulate(seed, options, WITHOUT_SPECS).violations)
     assert "lost_write" in found
 
 

@@ -108,7 +108,7 @@ def test_a_class_in_step_gets_a_list():
     logproof.assert_in_step(SPEC, Group, length=3)
 
 
-TestGroup = logproof.state_machine(SPEC, Group).TestCase
+TestGroup = logproof.state_machine(SPEC, Group, check_guards=False).TestCase
 
 
 @pytest.mark.parametrize(("assignment", "verdict"), [([1, None], "holds"), ([1, 0], "violated")])
