@@ -31,7 +31,8 @@ def verdict_on_mappings(search: Search, names: Collection[str]) -> Holds | Unkno
 
 def is_seen_to_change(search: Search, refinement: Refinement) -> bool:
     """Each initial state maps to an initial one. So if another state does not, a step has changed the mapped state."""
-    instance, store = search.instance, search.store
+    instance = search.instance
+    store = search.store
     check = RefinementCheck(instance, refinement)
     numbers = () if search.options.hash_bits else range(store.count - 1, -1, -(store.count // SAMPLE + 1))
     if not all(check.upper.is_initial(check.map_state(instance.packing.decode(store.state(n)))) for n in numbers):
