@@ -162,20 +162,19 @@ class ReplicaLog:
         }
 
 
-@pytest.mark.ignores_notes
 def test_all_short_programs() -> None:
-    assert logproof.assert_in_step(SPEC, ReplicaLog, length=3).programs == 40
+    assert logproof.assert_in_step(SPEC, ReplicaLog, length=3, check_guards=False).programs == 40
 
 
 @pytest.mark.deep
 def test_all_longer_programs() -> None:
-    assert logproof.assert_in_step(SPEC, ReplicaLog, length=6, log_size=4, max_leader_epoch=2).programs == 5_643
+    tried = logproof.assert_in_step(SPEC, ReplicaLog, length=6, check_guards=False, log_size=4, max_leader_epoch=2)
+    assert tried.programs == 5_643
 
 
-@pytest.mark.ignores_notes
 def test_long_programs() -> None:
-    machine = logproof.state_machine(SPEC, ReplicaLog, log_size=9, max_leader_epoch=9)
-    run_state_machine_as_test(machine, settings=settings(machine.TestCase.settings, max_examples=3))
+    machine = logproof.state_machine(SPEC, ReplicaLog, check_guards=False, log_size=9, max_leader_epoch=9)
+    run_state_machine_as_test(machine, settings=settings(machine.TestCase.settings, max_examples=20, derandomize=True))
 
 
 def test_a_start_offset_that_is_not_stored_is_found_by_the_shortest_program(monkeypatch: pytest.MonkeyPatch) -> None:

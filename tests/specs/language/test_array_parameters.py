@@ -103,9 +103,8 @@ class Group:
         return {"joined": self.joined, "target": self.target}
 
 
-@pytest.mark.ignores_notes
 def test_a_class_in_step_gets_a_list():
-    logproof.assert_in_step(SPEC, Group, length=3)
+    logproof.assert_in_step(SPEC, Group, length=3, check_guards=False)
 
 
 TestGroup = logproof.state_machine(SPEC, Group, check_guards=False).TestCase
