@@ -170,18 +170,20 @@ class ProgramInStep:
         try:
             was_refused = self._is_refused(move)
         except Exception as error:
-            if move.after_with_room is None:
+            if move.after_with_room is None or not isinstance(error, IndexError):
                 error.add_note(self._program())
                 raise
             self.steps.pop()  # the object has no more room than the spec
             self.offers = {}
             return
         self.steps[-1] = Taken(call, move, was_refused)
-        if move.after_with_room is not None and not was_refused:
-            # The size may be a rule or only a bound. An object that neither refuses nor grows is wrong in both cases.
-            self._matching([move.after_with_room])
-            self.offers = {}
-            return
+        if move.after_with_room is not None:
+            # The size may be a rule or only a bound. In both cases, an object must always refuse, or always grow.
+            self._require_same_decision(call, was_refused=was_refused)
+            if not was_refused:
+                self._matching([move.after_with_room])
+                self.offers = {}
+                return
         following = []
         for state in self._after_hidden_steps(self._states):
             results = [one.after for one in self._moves(state).get(call, ()) if one.after is not None]
@@ -192,6 +194,17 @@ class ProgramInStep:
         if not following:
             raise AssertionError(self._wrong_decision())
         self._enter(self._matching(self._after_hidden_steps(following)))
+
+    def _require_same_decision(self, call: str, *, was_refused: bool) -> None:
+        """Raises AssertionError if another program has had the other outcome at the same full container."""
+        __tracebackhide__ = True
+        key = self._schedule.instance.encode(self._states[0]), call
+        programs = self._schedule.programs_at_full.setdefault(key, {})
+        if (other := programs.get(not was_refused)) is not None:
+            problem = f"in one state with a full container, it refuses {call} in one program and takes it in another"
+            raise AssertionError(f"{self._heading()}: {problem}\n{other}{self._program()}")
+        if not programs:
+            programs[was_refused] = self._program()
 
     def _is_refused(self, move: Move) -> bool:
         """Call the method of a step."""

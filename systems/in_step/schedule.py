@@ -77,6 +77,8 @@ class Schedule:
             raise UserError(f"{instance.spec.name}: there is no action to take; the spec has {known}")
         self._moves: dict[tuple[Words, str, bool], dict[str, list[Move]]] = {}
         self._watcher: BoundWatcher | None = None
+        self.programs_at_full: dict[tuple[Words, str], dict[bool, str]] = {}
+        """For a state and a call at a full container: the first program that made it, by whether it was refused."""
 
     @property
     def impossible(self) -> set[str]:

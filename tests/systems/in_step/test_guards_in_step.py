@@ -179,6 +179,23 @@ def test_but_it_must_not_drop_an_element(when_full):
         logproof.assert_in_step(QUEUE, queue_that(when_full), length=3)
 
 
+def test_nor_may_it_crash_or_decide_by_what_the_spec_does_not_have():
+    with pytest.raises(TypeError, match="can only concatenate"):
+        logproof.assert_in_step(QUEUE, queue_that(lambda items, value: items + value), length=3)
+
+    class Moody(queue_that(list.append)):
+        has_refused = False
+
+        def push(self, value):
+            if len(self.items) == 2 and not self.has_refused:
+                self.has_refused = True
+                return False
+            return super().push(value)
+
+    with pytest.raises(AssertionError, match=r"it refuses push\(value=0\) in one program and takes it in another"):
+        logproof.assert_in_step(QUEUE, Moody, length=4)
+
+
 def test_nor_may_it_grow_beyond_a_constant_size():
     pair = replace(QUEUE, state=TwoItems)
     assert logproof.assert_in_step(pair, queue_that(lambda *_: False), length=3).refused == {"push": 8}
