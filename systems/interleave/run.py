@@ -75,6 +75,9 @@ class Run:
         self._trace_notes = trace_notes
         self.node_exceptions: dict[str, str] = {}
         """For each place where some code has raised an exception that nobody has handled, a sentence."""
+        self.changed_memory: dict[str, set[str]] = {}
+        """For each node, the variables that have changed and that no crash resets."""
+        self.restarted: set[str] = set()
         self._running: Process | None = None
         self._choices = choices
         self.world = World(choices.choose, choices.choose(RANDOM_SEEDS, "random numbers"), test.delay)
@@ -160,6 +163,7 @@ class Run:
             except (Exception, SystemExit, asyncio.CancelledError, pytest.fail.Exception) as error:  # noqa: BLE001
                 self._keep_error(error)
                 self._conclude(End.WITHOUT_PASS)
+            self._note_memory()
             before_teardown = list(self._exceptions.unhandled())  # which takes the nodes' files away
         for task in self._asserting_tasks:
             if task._log_traceback:  # nobody has awaited it, so asyncio would only log the failure
@@ -169,6 +173,14 @@ class Run:
         self._judge_exceptions([raised for raised in self._exceptions.unhandled() if raised in before_teardown])
         if self.error is None:
             self._conclude(End.OF_ALL)
+
+    def _note_memory(self) -> None:
+        """Call this before the fixtures end, which may restore globals."""
+        for node in () if self._faults is None else self._faults.nodes:
+            if node._memory is not None:
+                self.changed_memory[node.name] = node._memory.compare()
+            if node.restarts:
+                self.restarted.add(node.name)
 
     def _judge_exceptions(self, unhandled: list[Raised]) -> None:
         for raised in unhandled:

@@ -138,6 +138,9 @@ class Search:
         self.trace_notes = TraceNotes()
         self.node_exceptions: dict[str, str] = {}
         self.files_outside: dict[str, str] = {}
+        self.changed_memory: dict[str, set[str]] = {}
+        """As in `Run`, for all runs: a global may already have its value when a run with a crash begins."""
+        self.restarted: set[str] = set()
         self.has_late_steps = False
         """Whether a run had to be played again without its kills between a write and its step."""
         self.idle_reason = ""
@@ -167,6 +170,9 @@ class Search:
         for name, has_struck in run.injected_faults.items():
             self.has_struck[name] = has_struck or self.has_struck.get(name, False)
         self.files_outside.update(run.files_outside)
+        for name, variables in run.changed_memory.items():
+            self.changed_memory.setdefault(name, set()).update(variables)
+        self.restarted |= run.restarted
         if isinstance(run.error, NothingExamined):
             self.idle_reason = str(run.error).partition("\n")[0]
             return Outcome()
@@ -226,7 +232,7 @@ class Search:
             warnings.warn(f"interleave: all {len(seeds)} seeds gave the same schedule; {advice}", stacklevel=1)
 
     def require_faults(self, seeds: range) -> None:
-        """Raise AssertionError if a fault has never struck, was left out, or has not reached the files of its node."""
+        """Raise AssertionError if a fault has never struck, was left out, or has not reached the state of its node."""
         __tracebackhide__ = True
         if idle := [f"  {printable(name)}" for name, has_struck in self.has_struck.items() if not has_struck]:
             advice = (
@@ -245,6 +251,15 @@ class Search:
                     "node's state in node.folder, or name a file without state with nodes.start(..., outside=PATH)"
                 )
             )
+        for name in sorted(self.restarted):
+            if variables := sorted(self.changed_memory.get(name, ())):
+                raise NothingExamined(
+                    printable(
+                        f"no verdict: changes of {', '.join(variables)} survive each crash of {name}, which a real "
+                        "process would lose. Keep a node's state in objects that its `main` creates, or name what may "
+                        f"survive with nodes.start(..., keeps={variables})"
+                    )
+                )
 
     def attempt(self, choices: Choices) -> Outcome:
         """A run of the shrinker. One without a verdict must not hide the failure."""

@@ -24,6 +24,7 @@ from logproof.systems.nodes.connections import Hold, Message, Router
 from logproof.systems.nodes.crash_points import CrashPoints
 from logproof.systems.nodes.disks import Disks
 from logproof.systems.nodes.group_plans import Group
+from logproof.systems.nodes.memory import Memory
 from logproof.systems.nodes.process import PROCESS, Node, Process, process_of
 
 FAULTS: Final = (Kill, Pause, Isolate, SplitNetwork, Network, HoldMessage)
@@ -99,6 +100,10 @@ class Faults:
 
         async def run_main() -> None:
             try:
+                if node._memory is None:
+                    node._memory = Memory(node._main, node._keeps)
+                else:
+                    node._memory.compare()  # the new process may undo a change
                 await node._main(node)
             except Exception as error:  # noqa: BLE001 - it fails the test
                 if process.status != "crashed":

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final, Literal
 
 lazy from logproof.checkers.simulator.run import Role
+lazy from logproof.systems.nodes.memory import Memory
 
 
 class Crash(BaseException):
@@ -60,6 +61,9 @@ class Node:
         self._folder = folder
         self._outside: list[Path] = []
         """The files outside its folder that have no state."""
+        self._keeps: tuple[str, ...] = ()
+        """The variables that may survive its crashes."""
+        self._memory: Memory | None = None
         self._process = Process(self)
 
     @property

@@ -1,6 +1,6 @@
 """What a test gets as the fixture `nodes`."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -28,7 +28,13 @@ class Nodes:
         self._exceptions = exceptions
 
     def start(
-        self, name: str, main: Callable[[Node], Awaitable[object]], role: Role = Role.BROKERS, *, outside: Names = ()
+        self,
+        name: str,
+        main: Callable[[Node], Awaitable[object]],
+        role: Role = Role.BROKERS,
+        *,
+        outside: Names = (),
+        keeps: str | Sequence[str] = (),
     ) -> Node:
         """Start a node, which runs `await main(node)`, now and after each crash.
 
@@ -36,7 +42,8 @@ class Nodes:
         one of them fails the test. Faults can name all nodes of a `role`.
 
         If the node changes a file outside its folder, a crash that loses data has no verdict. `outside` names such
-        files or folders that have no state, such as those of a logger.
+        files or folders that have no state, such as those of a logger. Nor has a restart a verdict if a global has
+        changed, or an object that is older than the process. `keeps` names those that may, such as a cache.
         """
         __tracebackhide__ = True
         nodes = self._faults.nodes
@@ -45,8 +52,12 @@ class Nodes:
         if not callable(main):
             getattr(main, "close", lambda: None)()  # a coroutine would warn that it was never awaited
             raise UserError(f"node {name!r}: give the async function itself, so that it can be called after a crash")
+        kept = tuple(keeps) if isinstance(keeps, list | tuple | set) else (keeps,)
+        if not all(isinstance(one, str) for one in kept):
+            raise UserError(f'keeps={keeps!r}: must be the name of a variable or a class, such as "CACHE", or a list')
         node = Node(str(name), len(nodes), role, main, partial(self._disks.folder_of, len(nodes)))
         node._outside = resolve_names(outside)
+        node._keeps = tuple(map(str, kept))
         nodes.append(node)
         self._faults.launch(node)
         return node

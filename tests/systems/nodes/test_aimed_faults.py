@@ -23,7 +23,7 @@ def inject_only_plans(nodes):
 
 async def run_raft(nodes, trace, bug):
     for number in NODES:
-        nodes.start(f"replica-{number}", Replica(number, trace, bug).run)
+        nodes.start(f"replica-{number}", Replica(number, trace, bug).run, keeps="Replica")
     inject_only_plans(nodes)
     await asyncio.sleep(40)
 
@@ -84,7 +84,7 @@ async def run_member(node):
 
 def start_group(nodes, trace, *, fences):
     coordinator = Coordinator(trace, fences=fences)
-    nodes.start("coordinator", lambda _node: serve(0, coordinator.respond))
+    nodes.start("coordinator", lambda _node: serve(0, coordinator.respond), keeps="Coordinator")
     nodes.start("alice", run_member)
     nodes.start("bob", run_member)
 

@@ -1,0 +1,168 @@
+"""State that no crash resets. Each program counts its lives somewhere; only the right ones lose the count."""
+
+import asyncio
+import enum
+import functools
+import itertools
+import logging
+import sys
+from dataclasses import dataclass, field
+
+import pytest
+
+from logproof.checkers.host.begun import NothingExamined
+from logproof.checkers.results.verdict import UserError
+from logproof.simulator import Kill
+from logproof.systems.nodes.memory import Memory
+
+pytestmark = pytest.mark.ignores_notes
+
+LOG = []
+EPOCH = 0
+EPOCHS = itertools.count()
+NESTED = {"logs": [bytearray()]}
+CONSTANTS = {"limit": float("nan"), "ports": (1, 2)}
+CONSTANTS["itself"] = CONSTANTS
+LOGGER = logging.getLogger(__name__)
+THIS_MODULE = sys.modules[__name__]
+
+
+class Access(enum.Flag):
+    """Python caches its combinations in the class."""
+
+    READ = 1
+    WRITE = 2
+
+
+@dataclass(slots=True)
+class Store:
+    """It has its state in each object."""
+
+    records: list = field(default_factory=list)
+
+    def add(self):
+        self.records.append(1)
+
+
+class Broker:
+    """All its objects share their state."""
+
+    shared = []  # noqa: RUF012 - the mistake
+
+    def add(self):
+        self.shared.append(1)
+
+
+STORE = Store()
+
+
+def append():
+    LOG.append(1)
+
+
+def rebind():
+    global EPOCH  # noqa: PLW0603 - the mistake
+    EPOCH += 1
+
+
+def in_default(log=[]):  # noqa: B006 - the mistake
+    log.append(1)
+
+
+@functools.cache
+def square(number):
+    return number * number
+
+
+@functools.singledispatch
+def decorated(_value):
+    LOG.append(1)
+
+
+HANDLERS = {"append": append}
+
+
+def of_older_object():
+    store = Store()
+    return lambda: store.add()  # noqa: PLW0108 - a closure
+
+
+def of_older_objects():
+    stores = {"a": [Store()]}
+    return lambda: stores["a"][0].add()  # noqa: PLW0108 - a closure
+
+
+def observing():
+    replies = []
+    return lambda: replies.append(Store())
+
+
+def reading():
+    LOGGER.debug("%s", CONSTANTS)
+    return square(3), ~Access.READ | Access.WRITE
+
+
+PROGRAMS = {
+    "a global": (append, "LOG"),
+    "a global with a new value": (rebind, "EPOCH"),
+    "a counter": (lambda: next(EPOCHS), "EPOCHS"),
+    "deep inside": (lambda: NESTED["logs"][0].append(1), "NESTED"),
+    "of a module": (lambda: THIS_MODULE.STORE.add(), "STORE"),  # noqa: PLW0108 - it must name the module
+    "of a class": (lambda: Broker().add(), "shared"),
+    "a default": (in_default, "log"),
+    "by a table": (lambda: HANDLERS["append"](), "LOG"),  # noqa: PLW0108 - it must name the table
+    "behind a decorator": (lambda: decorated(1), "LOG"),
+    "a bound method": (Store().add, "Store"),
+    "a partial": (functools.partial(Store.add, Store()), "Store"),
+    "an older object": (of_older_object(), "Store"),
+    "older objects": (of_older_objects(), "Store"),
+    "its own object": (lambda: Store().add(), None),
+    "an observer": (observing(), None),
+    "constants and caches": (reading, None),
+}
+
+
+@pytest.mark.parametrize(("program", "name"), PROGRAMS.values(), ids=PROGRAMS)
+def test_a_change_is_found_unless_it_is_named(program, name):
+    memory, keeping = Memory(program, ()), Memory(program, [name])
+    assert memory.compare() == set()
+    program()
+    assert [found.rpartition(".")[2] for found in memory.compare()] == ([name] if name else [])
+    assert keeping.compare() == set()
+
+
+async def remember(_node):
+    NESTED["has started"] = True
+
+
+async def crash(nodes, *, restarts=True, **arguments):
+    nodes.start("broker", remember, **arguments)
+    await asyncio.sleep(1)
+    nodes.apply(Kill(0, duration_ms=100 if restarts else None))
+    await asyncio.sleep(1)
+
+
+@pytest.fixture
+def fresh_global(monkeypatch):
+    monkeypatch.setattr(THIS_MODULE, "NESTED", {})
+
+
+@pytest.mark.xfail(raises=NothingExamined, strict=True, reason="the global survives the crash")
+@pytest.mark.interleave(seeds=2)
+@pytest.mark.usefixtures("fresh_global")
+async def test_a_restart_with_state_in_a_global_has_no_verdict(nodes):
+    await crash(nodes)
+
+
+@pytest.mark.interleave(seeds=2)
+@pytest.mark.usefixtures("fresh_global")
+@pytest.mark.parametrize("arguments", [{"restarts": False}, {"keeps": "NESTED"}, {"keeps": [f"{__name__}.NESTED"]}])
+async def test_a_global_may_change_without_a_restart_or_if_it_is_named(nodes, arguments):
+    await crash(nodes, **arguments)
+    assert NESTED == {"has started": True}
+
+
+@pytest.mark.interleave(seeds=1)
+async def test_keeps_takes_names(nodes):
+    with pytest.raises(UserError, match=r"keeps=\{\}: must be the name of a variable"):
+        nodes.start("broker", remember, keeps={})
