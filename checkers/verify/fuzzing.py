@@ -258,7 +258,10 @@ def replay_without_bug(bug: SavedBugRun) -> CheckOutcome:
     violation = bug.replay_without_bug()
     if violation is None:
         return CheckOutcome("holds", f"the saved run of {bug.name} is right without that bug")
-    problem = f"the code has the bug {bug.name}, whose saved run fails although the bug is not injected: {violation}"
+    problem = (
+        f"the code has the bug {bug.name}, whose saved run fails although the bug is not injected: {violation}. "
+        f"`replay` always injects it; `logproof verify {bug.guarantee}` shows whether it is mended"
+    )
     return CheckOutcome("violated", "", problem, breaks=bug.guarantee, violated=(violation.clause, violation.property))
 
 
