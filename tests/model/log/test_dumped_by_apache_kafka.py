@@ -22,12 +22,13 @@ from tests.model.log.logs import DIRECTORY, batch, content, marker
 pytestmark = pytest.mark.real
 VERSION = "4.1.0"
 """In 4.4.0, the tool is no longer among the jars of a broker."""
+WITHOUT_WARNINGS = "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "--sun-misc-unsafe-memory-access=allow"
 KINDS = (".log", ".index", ".timeindex", ".txnindex", ".snapshot")
 
 
 def tool():
     try:
-        return [java(), "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{installed_jars(VERSION)}/*"]
+        return [java(), *WITHOUT_WARNINGS, "-cp", f"{installed_jars(VERSION)}/*"]
     except UserError as error:
         pytest.skip(str(error))
 
