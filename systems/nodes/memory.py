@@ -5,54 +5,63 @@ that are older than its process. A plain list or dict in a variable of the test 
 """
 
 import sys
-from collections import deque
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from functools import cached_property, partial
-from inspect import getattr_static
-from io import BytesIO, StringIO
-from itertools import count
-from types import CodeType, FunctionType, LazyImportType, MethodType, ModuleType
-from typing import Any, Final, NamedTuple, TypeIs
+from inspect import getattr_static, signature
+from types import CodeType, FunctionType, LazyImportType, MappingProxyType, MethodType, ModuleType
+from typing import Any, Final, NamedTuple
 
 from logproof.checkers.host.places import is_users
+from logproof.systems.nodes.contents import (
+    attributes_of,
+    content_of,
+    is_special,
+    is_users_class,
+    is_users_module,
+    items_of,
+    parts_of,
+)
 
-CONTAINERS: Final = (list, tuple, set, frozenset, deque)
 CODE: Final = (type, FunctionType, ModuleType, LazyImportType)
 
 
-class Variable(NamedTuple):
-    """A place for state, with a name such as `broker.LOG`, `Broker.log` or, for a whole object, `Broker`."""
+class Namespace(NamedTuple):
+    """Some variables of a module, a class, an object or a function."""
 
-    name: str
-    read: Callable[[], object]
+    owner: str
+    read: Callable[[], Mapping[str, object]]
 
 
 class Memory:
     """What the program of a node can reach, as it is before that program runs for the first time."""
 
     def __init__(self, main: object, keeps: Collection[str]) -> None:
-        """`keeps` has names of variables that may change, or the last parts of such names."""
-        self._first = [
-            (variable, content_of(variable.read()))
-            for variable in Reach(main).variables
-            if variable.name not in keeps and variable.name.rpartition(".")[2] not in keeps
-        ]
+        """`keeps` has what may change. Each of `Broker.log`, `Broker` and `log` names the variable `Broker.log`."""
+        self._keeps = frozenset(keeps)
+        self._first = [(space, self._contents_of(space)) for space in Reach(main).namespaces]
         self._changed: set[str] = set()
 
     def compare(self) -> set[str]:
         """The names of the variables that differ now, or did in an earlier call."""
-        self._changed.update(
-            variable.name for variable, content in self._first if content_of(variable.read()) != content
-        )
+        for space, first in self._first:
+            now = self._contents_of(space)
+            self._changed.update(name for name in now.keys() | first.keys() if now.get(name) != first.get(name))
         return self._changed
+
+    def _contents_of(self, space: Namespace) -> dict[str, list[object]]:
+        return {
+            f"{space.owner}.{key}": content_of(value)
+            for key, value in space.read().items()
+            if not isinstance(value, CODE) and self._keeps.isdisjoint((space.owner, key, f"{space.owner}.{key}"))
+        }
 
 
 class Reach:
     """Follows the user's objects, and the names in the user's code, from a function on."""
 
     def __init__(self, main: object) -> None:
-        self.variables: list[Variable] = []
+        self.namespaces: list[Namespace] = []
         self._seen: dict[int, object] = {}
         self._keys: set[tuple[str, str]] = set()
         self._of_the_test = [main]
@@ -81,40 +90,64 @@ class Reach:
             case FunctionType():
                 self._follow_function(value)
             case type() if is_users_class(value):
-                waiting += value.__bases__
-                self._take(value.__name__, vars(value), vars(value))
-            case _ if is_users_class(type(value)):
+                waiting += type(value), *value.__bases__
+                self._take(value.__name__, partial(vars, value), vars(value))
+            case _ if waiting is self._of_the_test and is_users_class(type(value)) and not is_test_class(type(value)):
                 self._in_variables += type(value), *parts_of(value)
-                if waiting is self._of_the_test:
-                    self.variables.append(Variable(type(value).__name__, lambda: value))
+                self.namespaces.append(
+                    Namespace(type(value).__name__, lambda: {"items": items_of(value)} | attributes_of(value))
+                )
             case _:
-                waiting += parts_of(value)
+                waiting += type(value), *parts_of(value)
 
     def _follow_function(self, function: FunctionType) -> None:
         code = function.__code__
         if not is_users(code.co_filename, function.__globals__.get("__name__", "")):
             return
-        for cell in function.__closure__ or ():
-            with suppress(ValueError):  # the variable has no value yet
-                self._of_the_test.append(cell.cell_contents)
+        made = made_by_factory(function)
+        self._of_the_test += (value for name, value in closure_of(function).items() if name not in made)
+        self._take(code.co_qualname.partition(".")[0], partial(closure_of, function), made)
         parameters = reversed(code.co_varnames[: code.co_argcount])
         defaults = dict(zip(parameters, reversed(function.__defaults__ or ()), strict=False))
         defaults |= function.__kwdefaults__ or {}
         if "<locals>" in code.co_qualname:  # as in `lambda node, replies=replies:`
             self._of_the_test += defaults.values()
         else:
-            self._take(code.co_qualname, defaults, defaults)
+            self._take(code.co_qualname, defaults.copy, defaults)
         names = list(names_in(code))
         for space in namespaces_of(function, names):
-            self._take(space.get("__name__", ""), space, names)
+            self._take(space.get("__name__", ""), partial(MappingProxyType, space), names)
 
-    def _take(self, owner: str, space: Mapping[str, Any], keys: Iterable[str]) -> None:
+    def _take(self, owner: str, read: Callable[[], Mapping[str, object]], keys: Collection[str]) -> None:
         """A key that is missing may be set later."""
-        for key in keys:
-            self._in_variables.append(space.get(key))
-            if not (is_special(key) or isinstance(space.get(key), CODE) or (owner, key) in self._keys):
-                self._keys.add((owner, key))
-                self.variables.append(Variable(f"{owner}.{key}", partial(space.get, key)))
+
+        def read_new_keys() -> dict[str, object]:
+            space = read()
+            return {key: space[key] for key in new_keys if key in space}
+
+        self._in_variables += map(read().get, keys)
+        new_keys = [key for key in keys if not is_special(key) and (owner, key) not in self._keys]
+        self._keys.update((owner, key) for key in new_keys)
+        if new_keys:
+            self.namespaces.append(Namespace(owner, read_new_keys))
+
+
+def closure_of(function: FunctionType) -> dict[str, object]:
+    values = {}
+    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
+        with suppress(ValueError):  # the variable has no value yet
+            values[name] = cell.cell_contents
+    return values
+
+
+def made_by_factory(function: FunctionType) -> list[str]:
+    """The variables of the enclosing function without its parameters, unless that has the fixture, as a test does."""
+    factory = function.__globals__.get(function.__code__.co_qualname.partition(".")[0])
+    if not isinstance(factory, FunctionType):
+        return []
+    parameters = signature(factory).parameters
+    is_test = "nodes" in parameters
+    return [name for name in function.__code__.co_freevars if not is_test and name not in parameters]
 
 
 def names_in(code: CodeType) -> Iterator[str]:
@@ -136,52 +169,6 @@ def namespaces_of(function: FunctionType, names: Collection[str]) -> Iterator[Ma
                 yield vars(module)
 
 
-def is_special(name: str) -> bool:
-    """Python and its enums have caches under such names."""
-    return name.startswith("_") and name.endswith("_")
-
-
-def is_users_module(module: object) -> TypeIs[ModuleType]:
-    return isinstance(module, ModuleType) and is_users(vars(module).get("__file__") or "", module.__name__)
-
-
-def is_users_class(kind: type) -> bool:
-    return is_users_module(sys.modules.get(kind.__module__))
-
-
-def parts_of(value: object) -> list[object]:
-    """The elements of a container, and the attributes of a user's object. A library's object has no parts."""
-    parts: list[object] = []
-    if isinstance(value, dict):
-        parts += *value.keys(), *value.values()
-    elif isinstance(value, CONTAINERS):
-        parts += value
-    if is_users_class(type(value)):
-        state = object.__getstate__(value)
-        for attributes in state if isinstance(state, tuple) else (state,):  # the second part has the slots
-            if isinstance(attributes, dict):
-                parts += (attribute for name, attribute in attributes.items() if not is_special(name))
-    return parts
-
-
-def content_of(value: object) -> list[object]:
-    """A flat copy of a value, to compare it with later."""
-    content: list[object] = []
-    seen: set[int] = set()
-    waiting = [value]
-    while waiting:
-        match part := waiting.pop():
-            case int() | str() | bytes():
-                content.append(part)
-            case None | type() | ModuleType():  # a late import makes a name known
-                content.append(None)
-            case float() | bytearray() | count():
-                content.append(repr(part))
-            case BytesIO() | StringIO():
-                content.append(part.closed or part.getvalue())
-            case _ if id(part) not in seen:
-                seen.add(id(part))
-                parts = parts_of(part)
-                content += type(part), len(parts)
-                waiting += parts
-    return content
+def is_test_class(kind: type) -> bool:
+    """The attributes of its object are variables of the test."""
+    return any(name.startswith("test") for name in vars(kind))

@@ -1,6 +1,8 @@
 """State that no crash resets. Each program counts its lives somewhere; only the right ones lose the count."""
 
 import asyncio
+import collections
+import contextvars
 import enum
 import functools
 import itertools
@@ -53,7 +55,41 @@ class Broker:
         self.shared.append(1)
 
 
+class Singleton(type):
+    """Each of its classes has one object."""
+
+    instances = {}  # noqa: RUF012 - the mistake
+
+    def __call__(cls):
+        return cls.instances.setdefault(cls, Store())
+
+
+class Offsets(metaclass=Singleton):
+    """Its metaclass has its state."""
+
+
+@dataclass(frozen=True)
+class Config:
+    """Its cache is no state."""
+
+    @functools.cached_property
+    def address(self):
+        return "localhost", 7000
+
+
+class Case:
+    """Like a class of tests."""
+
+    def __init__(self):
+        self.seen = []
+
+    def test_it(self):
+        self.seen.append(1)
+
+
 STORE = Store()
+SESSIONS = collections.UserDict()
+CURRENT = contextvars.ContextVar("current", default=[])  # noqa: B039 - the mistake
 
 
 def append():
@@ -74,6 +110,16 @@ def square(number):
     return number * number
 
 
+@functools.cache
+def table():
+    return []
+
+
+@functools.lru_cache
+def recent_table():
+    return []
+
+
 @functools.singledispatch
 def decorated(_value):
     LOG.append(1)
@@ -82,18 +128,25 @@ def decorated(_value):
 HANDLERS = {"append": append}
 
 
-def of_older_object():
-    store = Store()
+def of_a_factory():
+    epoch = 0
+
+    def main():
+        nonlocal epoch
+        epoch += 1
+
+    return main
+
+
+def of_older_object(store):
     return lambda: store.add()  # noqa: PLW0108 - a closure
 
 
-def of_older_objects():
-    stores = {"a": [Store()]}
+def of_older_objects(stores):
     return lambda: stores["a"][0].add()  # noqa: PLW0108 - a closure
 
 
-def observing():
-    replies = []
+def observing(replies):
     return lambda: replies.append(Store())
 
 
@@ -112,12 +165,20 @@ PROGRAMS = {
     "a default": (in_default, "log"),
     "by a table": (lambda: HANDLERS["append"](), "LOG"),  # noqa: PLW0108 - it must name the table
     "behind a decorator": (lambda: decorated(1), "LOG"),
-    "a bound method": (Store().add, "Store"),
-    "a partial": (functools.partial(Store.add, Store()), "Store"),
-    "an older object": (of_older_object(), "Store"),
-    "older objects": (of_older_objects(), "Store"),
+    "of a metaclass": (lambda: Offsets().add(), "instances"),
+    "a library's mapping": (lambda: SESSIONS.update(a=1), "SESSIONS"),
+    "a context variable": (lambda: CURRENT.get().append(1), "CURRENT"),
+    "a cached result": (lambda: table().append(1), "table"),
+    "in a bounded cache": (lambda: recent_table().append(1), "recent_table"),
+    "of a factory": (of_a_factory(), "epoch"),
+    "a bound method": (Store().add, "records"),
+    "a partial": (functools.partial(Store.add, Store()), "records"),
+    "an older object": (of_older_object(Store()), "records"),
+    "older objects": (of_older_objects({"a": [Store()]}), "records"),
+    "a cached property": (functools.partial(getattr, Config(), "address"), None),
+    "of a class of tests": (Case().test_it, None),
     "its own object": (lambda: Store().add(), None),
-    "an observer": (observing(), None),
+    "an observer": (observing([]), None),
     "constants and caches": (reading, None),
 }
 
