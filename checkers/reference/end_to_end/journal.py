@@ -184,7 +184,9 @@ class EndToEndStates(GrowingJournal):
         if reader is None:
             return
         if isinstance(query, FetchPartition):
-            is_unknown = not self.offsets.first_offset <= query.fetch_offset <= log.end_offset
+            # From before the first offset of an aged log, a reset to the start passes no record.
+            is_too_low = query.fetch_offset < self.offsets.first_offset and client in self.offsets.latest_clients
+            is_unknown = is_too_low or query.fetch_offset > log.end_offset
         else:
             is_unknown = isinstance(query, EpochQuery) and leader.log.end_of_epoch(query.leader_epoch)[0] == NO_EPOCH
         reader.is_unknown_to_leader |= is_unknown

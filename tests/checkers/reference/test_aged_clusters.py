@@ -1,4 +1,4 @@
-"""A failure of an aged cluster is told with the numbers that its run had."""
+"""Clusters whose offsets, epochs and clocks begin late."""
 
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.seeds import run_seed
@@ -14,3 +14,8 @@ def test_the_story_repeats_the_run_from_its_aged_state(monkeypatch):
     monkeypatch.setattr(Replica, "next_high_watermark", next_high_watermark)
     outcome, _ = run_seed(FUZZERS["aged-clusters"].with_bug(), 200)
     assert any("offset=42949" in line for line in outcome.story())
+
+
+def test_a_first_fetch_below_the_first_offset_is_not_the_cause_of_a_later_reset():
+    _, failure = run_seed(FUZZERS["aged-clusters"].with_bug(), 5)
+    assert failure is None
