@@ -120,6 +120,12 @@ LAST_BATCHES_STAY_LAST: Final = Assumption(
     "next cleaning can remove all that is left of the producer, as in Apache Kafka.",
     share_max=0.1,
 )
+RETRIES_PRECEDE_CLEANING: Final = Assumption(
+    "retries_precede_cleaning",
+    "No leader gets the retry of a batch that retention or compaction had removed before this broker copied the log. "
+    "Otherwise the records are written again.",
+    share_max=0.02,
+)
 CURRENT_CLAIMS: Final = Assumption(
     "current_claims",
     "No member claims a partition that another member has had since. If one does, only the rules of ownership are "
@@ -194,6 +200,7 @@ ASSUMPTIONS: Final[Mapping[str, Assumption]] = {
         NO_LATE_REQUEST_OF_VERSION_1,
         REPLACED_COORDINATORS_ARE_SILENT,
         LAST_BATCHES_STAY_LAST,
+        RETRIES_PRECEDE_CLEANING,
         CURRENT_CLAIMS,
         REBALANCES_SETTLE,
         ONLY_MEMBERS_COMMIT,

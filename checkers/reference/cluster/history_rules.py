@@ -16,6 +16,7 @@ from logproof.specs.catalogue.assumptions import (
     NO_LATE_REQUEST_OF_VERSION_1,
     ONE_PROCESS_PER_INSTANCE,
     RESET_TO_EARLIEST,
+    RETRIES_PRECEDE_CLEANING,
     RISING_RESETS,
     SAFE_PRODUCERS,
     TOPICS_STAY,
@@ -60,19 +61,21 @@ class HistoryRules(NamedTuple):
 
 
 EXACT_LOG: Final = SAFE_PRODUCERS, CLEAN_ELECTIONS
-"""Without these, messages can be lost or repeated. The order of polls is that of the messages."""
+"""Without these, messages can be lost or repeated."""
+SINGLE_COPIES: Final = *EXACT_LOG, RETRIES_PRECEDE_CLEANING
+"""Without these, a message can be at several offsets. The order of polls is that of the messages."""
 OF_CLIENTS: Final = HistoryRules(
     unless={
         "inconsistent_offsets": (CLEAN_ELECTIONS,),
-        "duplicate": EXACT_LOG,
+        "duplicate": SINGLE_COPIES,
         "lost_write": EXACT_LOG,
         "unseen": (*EXACT_LOG, TOPICS_STAY),
-        "nonmonotonic_send": EXACT_LOG,
-        "int_nonmonotonic_send": EXACT_LOG,
-        "poll_skip": EXACT_LOG,
-        "int_poll_skip": EXACT_LOG,
-        "nonmonotonic_poll": EXACT_LOG,
-        "int_nonmonotonic_poll": EXACT_LOG,
+        "nonmonotonic_send": SINGLE_COPIES,
+        "int_nonmonotonic_send": SINGLE_COPIES,
+        "poll_skip": SINGLE_COPIES,
+        "int_poll_skip": SINGLE_COPIES,
+        "nonmonotonic_poll": SINGLE_COPIES,
+        "int_nonmonotonic_poll": SINGLE_COPIES,
     }
 )
 ONE_SERIES_OF_OWNERS: Final = GROUP_STAYS, NO_LATE_HEARTBEAT

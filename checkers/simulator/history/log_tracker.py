@@ -6,6 +6,7 @@ from itertools import takewhile
 
 from logproof.checkers.results.excuses import Named, broken_if
 from logproof.checkers.results.violation import NOWHERE, Place
+from logproof.checkers.simulator.history.late_retries import LateRetries
 from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import ALL, Partition
@@ -20,6 +21,7 @@ from logproof.model.protocol import (
     SHARE_STATE_TOPIC,
     TRANSACTIONS_TOPIC,
     DeleteRecordsRequest,
+    ProduceRequest,
     Request,
     RequestId,
     Topic,
@@ -96,6 +98,7 @@ class LogTracker(Observer):
         """Each gets a partition and its new value in `expired`."""
         self.resets = defaultdict[int, list[tuple[int, int]]](list)
         """For each partition, the clients that have asked where it ends, each with the response. See `Resets`."""
+        self.late_retries = LateRetries()
         self.on_commit: list[Callable[[Partition, EncodedBatch], None]] = []
         """Each is called when a batch is committed for the first time."""
         self.on_last_copy_lost: list[Callable[[Place], None]] = []
@@ -161,6 +164,8 @@ class LogTracker(Observer):
             self.batches += 1
             if partition.id in self.committed:
                 self.committed[partition.id].append(batch)
+                if self.topics[partition.id].removes_records:
+                    self.late_retries.note_commit(partition.id, batch.header)
             for notify in self.on_commit:
                 notify(partition, batch)
 
@@ -180,19 +185,27 @@ class LogTracker(Observer):
 
     @listener
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
-        """Note which committed records a leader is asked to delete, whatever it does."""
+        """Note what a leader is asked to write again, or to delete, whatever it does."""
         del request_id, now
-        if type(request) is not DeleteRecordsRequest:
-            return
-        for part in request.partitions:
-            if part.partition not in self.partitions:
-                continue
-            replica = self.partitions[part.partition].replicas.get(broker)
-            if replica is not None and (state := replica.state()).leads and part.offset <= state.high_watermark:
-                offset = state.high_watermark if part.offset == LATEST else part.offset
-                self.expire(part.partition, offset)
-                if offset > 0 and part.partition in self.topics and not self.topics[part.partition].removes_records:
-                    self.trimmed.add(part.partition)
+        if type(request) is ProduceRequest:
+            for partition, batch in request.batches:
+                topic = self.topics.get(partition)
+                if topic is not None and topic.removes_records and (leader := self._leader_at(broker, partition)):
+                    self.late_retries.note_request(leader, batch)
+        elif type(request) is DeleteRecordsRequest:
+            for part in request.partitions:
+                leader = self._leader_at(broker, part.partition)
+                if leader is not None and part.offset <= (high_watermark := leader.state().high_watermark):
+                    self._note_deletion(part.partition, high_watermark if part.offset == LATEST else part.offset)
+
+    def _leader_at(self, broker: int, partition: int) -> Replica | None:
+        replica = self.partitions[partition].replicas.get(broker) if partition in self.partitions else None
+        return replica if replica is not None and replica.state().leads else None
+
+    def _note_deletion(self, partition: int, offset: int) -> None:
+        self.expire(partition, offset)
+        if offset > 0 and partition in self.topics and not self.topics[partition].removes_records:
+            self.trimmed.add(partition)
 
     @listener
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:

@@ -35,6 +35,11 @@ def test_nobody_warns_of_a_cluster_without_bugs(seeds: range) -> None:
     assert (wrong, records > 40 * len(seeds)) == ({}, True)
 
 
+def test_a_retry_of_a_batch_that_compaction_has_removed_excuses_its_duplicate() -> None:
+    assert simulate(409).state.log_tracker.late_retries.has_happened
+    assert not simulate(408).state.log_tracker.late_retries.has_happened
+
+
 def test_groups_read_what_producers_wrote_to_several_topics() -> None:
     simulation = simulate(1, RunOptions(recipe="none", size=Size(topics=2, partitions=2, groups=2)))
     assert (simulation.verdict, simulation.state.expected_stalls) == ("holds", {})

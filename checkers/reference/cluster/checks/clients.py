@@ -57,7 +57,7 @@ from logproof.model.declarations.hooks import listener
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import ACKS_ALL, LATEST, ListOffsetsRequest, OffsetsResponse, Request, RequestId, Response
-from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS, SAFE_PRODUCERS, TOPICS_STAY
+from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS, RETRIES_PRECEDE_CLEANING, SAFE_PRODUCERS, TOPICS_STAY
 
 ACKNOWLEDGED_RECORDS_ARE_COMMITTED = rule_of(
     "REP-1",
@@ -205,6 +205,7 @@ class Clients(Check):
         self.is_drained = is_drained
         broken = (
             broken_by_producers(run)
+            | broken_if(run.log_tracker.late_retries.has_happened, RETRIES_PRECEDE_CLEANING)
             | broken_if(self.is_unclean, CLEAN_ELECTIONS)
             | broken_if(run.log_tracker.deleted, TOPICS_STAY)
         )
