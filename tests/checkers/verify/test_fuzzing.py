@@ -185,7 +185,7 @@ def test_the_gate_examines_every_property():
     packages = (f"logproof.checkers.{name}" for name in ("simulator", "oracle", "reference"))
     # A schedule comes from the spec, so no random run has one.
     due = {rule for rule in properties_in(*packages) if rule.check != "schedule"}
-    due.remove(NODES_RAISE_NO_EXCEPTION)  # it only names a crash of the model, and is evidence for no clause
+    due.discard(NODES_RAISE_NO_EXCEPTION)  # it only names a crash of the model, and is evidence for no clause
     for seed, name in sorted((seed, name) for name, fuzzer in FUZZERS.items() for seed in range(fuzzer.seeds.gate)):
         if any(rule.guarantee in FUZZERS[name].guarantees for rule in due):
             examined = run_seeds(FUZZERS[name].with_bug(), range(seed, seed + 1)).examined

@@ -26,7 +26,7 @@ from logproof.model.log.records.batch import (
 )
 from logproof.model.log.records.compression import compress
 from logproof.model.log.records.record import InvalidBatch, Record
-from logproof.model.log.records.varint import encode_varint
+from logproof.model.log.records.varint import encode_varint, encode_varlong
 from tests.model.log.batches import made_by_others
 from tests.model.log.drawn_batches import TIME, batches, with_body, with_right_crc
 
@@ -309,9 +309,11 @@ def read_or_refused(data: bytes) -> bool:
         batch = decode(data, uncompressed_bytes_max=MEBIBYTE)
     except CorruptBatch:
         return False
-    # Records get the append time, which can be too far from the delete horizon for a delta.
-    horizon = batch.delete_horizon_ms
-    if horizon is not None and any(not -(2**63) <= record.timestamp - horizon < 2**63 for record in batch.records):
+    # Deltas count from the delete horizon or the first record. The bytes may have had another base, or an append time.
+    base = batch.delete_horizon_ms
+    if base is None and batch.records:
+        base = batch.records[0].timestamp
+    if any(not -(2**63) <= record.timestamp - base < 2**63 for record in batch.records):
         with pytest.raises(InvalidBatch, match="a record does not fit"):
             encode(batch)
     else:
@@ -322,6 +324,11 @@ def read_or_refused(data: bytes) -> bool:
 def test_an_append_time_far_before_the_delete_horizon_is_read() -> None:
     data = set_append_time(encode(Batch(3, PLAIN, delete_horizon_ms=TIME)), -(2**63))
     assert read_or_refused(data)
+
+
+def test_records_that_are_too_far_apart_for_a_delta_from_the_first_are_read() -> None:
+    content = body(0, -100, 0, -1, -1, 0) + body(0, encode_varlong(2**63 - 1), 1, -1, -1, 0)
+    assert read_or_refused(with_body(encode(Batch(3, [Record(3, 0, None, None), Record(4, 0, None, None)])), content))
 
 
 @pytest.mark.deep

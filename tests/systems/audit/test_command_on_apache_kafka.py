@@ -158,7 +158,7 @@ def test_a_refusal_has_its_reason(audit, listener, text, message):
 
 def test_what_acls_forbid_is_unknown(audit, broker):
     def unknown(user, *more, matters=True):
-        code, found = audit("sasl", login(user) + TRUST, "--fail-on", "repeated", *more)
+        code, found = audit("sasl", login(user) + TRUST, "--fail-on", "duplicate", *more)
         assert code == (2 if found["unknown"] and matters else 0)
         return [(it["topics"], it["reason"].partition(":")[0]) for it in found["unknown"]]
 

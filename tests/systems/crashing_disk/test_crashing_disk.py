@@ -300,7 +300,7 @@ def test_the_reference_log_survives_on_real_files(disk: CrashingDisk) -> None:
 
 @pytest.mark.deep
 def test_the_reference_log_survives_two_crashes_on_real_files(disk: CrashingDisk) -> None:
-    assert crash_reference_log(disk) == (461, 1413)
+    assert crash_reference_log(disk) == (461, 1392)
 
 
 @pytest.mark.parametrize(

@@ -32,12 +32,21 @@ def write(folder, *files):
 def summary(anomalies, history):
     """What the findings are about, without their places. The plain rules don't know what a subscription explains."""
     unknown = {"poll_skip", "nonmonotonic_poll"} if any(each["f"] == "subscribe" for each in history) else set()
+    # Whether an operation without an outcome has consumed its inputs can depend on the order of two files.
+    polls = (
+        part for each in history if each["type"] == "info" and each["f"] in ("txn", "poll") for part in each["value"]
+    )
+    uncertain = {key for part in polls if part[0] == "poll" and len(part) > 1 for key in part[1]}
+    anomalies = {
+        name: [each for each in found if name not in ("lost_write", "unseen") or each["key"] not in uncertain]
+        for name, found in anomalies.items()
+    }
     return {
         name: Counter(
             json.dumps([each.get(part) for part in (STEP if name in ORDER_ANOMALIES else MESSAGE)]) for each in found
         )
         for name, found in anomalies.items()
-        if name in {*MESSAGE_ANOMALIES, *ORDER_ANOMALIES} - unknown and name != "lost_write"
+        if name in {*MESSAGE_ANOMALIES, *ORDER_ANOMALIES} - unknown and name != "lost_write" and found
     } | {"lost_write": Counter((each["key"], each["value"]) for each in anomalies.get("lost_write", ()))}
 
 

@@ -74,10 +74,19 @@ def draw_form(chance):
     return Form(**{name: chance.choice(values) for name, values in CHOICES.items()})
 
 
+def reads_after_pause(run):
+    paused_ms = {step.client: step.ms for step in run.steps if step.action == "pause"}
+    return any(
+        step.action == "poll" and step.value and step.ms > paused_ms.get(step.client, step.ms) for step in run.steps
+    )
+
+
 def can_record(run, form):
     """Whether a form has the kind of event that shows what is planted."""
     needs_committer = run.planted in NEED_THE_COMMITTER or "unprocessed" in (run.planted or "")
     if needs_committer and form.commits == "unrecorded" and not form.is_tool:
+        return False
+    if form.pauses == "topic" and reads_after_pause(run):  # a pause of the whole topic would forbid that
         return False
     if "unprocessed" in (run.planted or ""):
         return form.processing != "none" and not form.is_tool
