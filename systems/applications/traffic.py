@@ -301,8 +301,7 @@ def traits_of(call: Call) -> Iterator[Trait]:
     elif call.api in COMMITS:
         if call.api == "OffsetCommit":
             yield "commit outside a transaction"
-        generation_field = "generation_id" if call.api == "TxnOffsetCommit" else "generation_id_or_member_epoch"
-        if body.get(generation_field, -1) < 0:
+        if body.get("generation_id_or_member_epoch", -1) < 0:
             yield "no generation"
 
 

@@ -175,7 +175,7 @@ class TransactionalProducer:
         """Commit an offset for a member that has lost the partition. Then a new instance takes over."""
         partition, identity = self._former_owner()
         generation = identity["generation_id"]
-        fields = {"member_id": identity["member_id"], "generation_id": generation}
+        fields = {"member_id": identity["member_id"], "generation_id_or_member_epoch": generation}
         if not (error := self._send_offset(partition, self.stage.next_offset(), fields)):
             raise Violated("stale_member_accepted", f"the offset of generation {generation} is accepted")
         self._start()

@@ -31,7 +31,7 @@ try:
     from kio.schema.errors import ErrorCode as ErrorCode  # noqa: PLC0414 - it is exported
     from kio.schema.index import api_key_map, schema_name_map
 except ImportError as error:
-    raise UserError("Kafka's protocol needs the extra `wire` of logproof: pip install 'kio>=0.6.5'") from error
+    raise UserError("Kafka's protocol needs the extra `wire` of logproof: pip install 'kio>=0.7.1'") from error
 finally:
     if sys.modules["hypothesis"] is None:
         del sys.modules["hypothesis"]

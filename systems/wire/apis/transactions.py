@@ -106,7 +106,7 @@ async def txn_offset_commit(call: Call) -> Fields:
     request = TxnOffsetCommitRequest(
         member_id=member,
         instance_id=instance,
-        generation=body.get("generation_id", NO_GENERATION),
+        generation=body.get("generation_id_or_member_epoch", NO_GENERATION),
         offsets=offsets_in(call, partitions),
         transactional_id=body["transactional_id"],
         producer=producer_in(body),
