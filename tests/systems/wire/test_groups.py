@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from logproof.model.protocol import OFFSETS_TOPIC, Error
+from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Error
 from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.apis.patterns import matcher
 from logproof.systems.wire.apis.table import APIS
@@ -29,7 +29,7 @@ def with_coordinator(script, settings=None):
         async def send_request(name, version=None, **fields):
             api = APIS[API_KEYS[name]]
             header = read_header(frame := frame_of(name, version or api.highest, fields)[4:])
-            broker = control.leader(OFFSETS_TOPIC, 0)
+            broker = control.leader(TRANSACTIONS_TOPIC if name == "InitProducerId" else OFFSETS_TOPIC, 0)
             return await api.handle(
                 Call(control.new_endpoints(), broker, name, header.version, *decode_request(header, frame))
             )
@@ -130,3 +130,20 @@ def test_old_clients_are_told_the_finalized_features_but_no_range_that_begins_at
     response = with_coordinator(lambda send_request: send_request("ApiVersions", 3))
     assert response["supported_features"] == []
     assert "transaction.version" in [feature["name"] for feature in response["finalized_features"]]
+
+
+@pytest.mark.parametrize(("generation", "error"), [(1, Error.NONE), (0, Error.ILLEGAL_GENERATION)])
+def test_a_transaction_commits_an_offset_only_in_the_generation_of_its_member(generation, error):
+    async def script(send_request):
+        member = {"group_id": "g", "session_timeout": 9000, "protocol_type": "consumer"}
+        joined = await send_request("JoinGroup", 3, protocols=[{"name": "range"}], **member)
+        member["member_id"] = joined["member_id"]
+        await send_request("SyncGroup", 3, generation_id=1, **member)
+        producer = await send_request(
+            "InitProducerId", transactional_id="t", transaction_timeout=9000, producer_id=-1, producer_epoch=-1
+        )
+        topics = [{"name": "a", "partitions": [{"committed_offset": 1}]}]
+        fields = producer | member | {"transactional_id": "t", "generation_id_or_member_epoch": generation}
+        return await send_request("TxnOffsetCommit", topics=topics, **fields)
+
+    assert with_coordinator(script)["topics"][0]["partitions"][0]["error_code"] == error
