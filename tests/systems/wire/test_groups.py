@@ -15,6 +15,7 @@ from tests.systems.wire.scripts import frame_of
 
 UNCHANGED = dict.fromkeys(("subscribed_topic_names", "subscribed_topic_regex", "topic_partitions"))
 JOINS = {"member_epoch": 0, "rebalance_timeout": 9000, "topic_partitions": []}
+OF_TRANSACTIONS = "InitProducerId", "AddOffsetsToTxn"
 
 
 def with_coordinator(script, settings=None):
@@ -25,14 +26,13 @@ def with_coordinator(script, settings=None):
         await control.start()
         for name in "ab":
             await control.create_topic(name)
+        endpoints = control.new_endpoints()
 
         async def send_request(name, version=None, **fields):
             api = APIS[API_KEYS[name]]
             header = read_header(frame := frame_of(name, version or api.highest, fields)[4:])
-            broker = control.leader(TRANSACTIONS_TOPIC if name == "InitProducerId" else OFFSETS_TOPIC, 0)
-            return await api.handle(
-                Call(control.new_endpoints(), broker, name, header.version, *decode_request(header, frame))
-            )
+            broker = control.leader(TRANSACTIONS_TOPIC if name in OF_TRANSACTIONS else OFFSETS_TOPIC, 0)
+            return await api.handle(Call(endpoints, broker, name, header.version, *decode_request(header, frame)))
 
         result = await script(send_request)
         control.cluster.close()
@@ -144,6 +144,7 @@ def test_a_transaction_commits_an_offset_only_in_the_generation_of_its_member(ge
         )
         topics = [{"name": "a", "partitions": [{"committed_offset": 1}]}]
         fields = producer | member | {"transactional_id": "t", "generation_id_or_member_epoch": generation}
-        return await send_request("TxnOffsetCommit", topics=topics, **fields)
+        await send_request("AddOffsetsToTxn", **fields)
+        return await send_request("TxnOffsetCommit", 3, topics=topics, **fields)
 
     assert with_coordinator(script)["topics"][0]["partitions"][0]["error_code"] == error
