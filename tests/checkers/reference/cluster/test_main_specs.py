@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 import logproof
-from logproof.checkers.reference.bugs import all_bugs
-from logproof.checkers.simulator.bugs import PROFILES, bugs_of, bugs_with
+from logproof.checkers.reference.bugs import all_bugs, read_bug
+from logproof.checkers.simulator.bugs import KNOWN_RUNS, PROFILES, bugs_of, bugs_with
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.reproduce import Search
@@ -29,7 +29,7 @@ CORE_GUARANTEES = {
 }
 NOT_OF_A_CORE_CLAUSE = {"fetch_returns_nothing"}
 """It violates LOG-1.read."""
-SEEDS = range(60)
+SEEDS = range(140)
 MISSES = bugs_with("missed_by_specs")
 TOO_STRICT = {
     "partition_log": ("log/partition_log.py", "if offset < reader.position and", "if offset <= reader.position and"),
@@ -66,6 +66,8 @@ def is_caught_by_specs(bug):
     if bug not in PROFILES:
         return False
     saved = known_run(bug)
+    if saved is None and is_refusal(read_bug(KNOWN_RUNS / f"{bug}.json").replay()):  # the run of a component
+        return True
     failure = saved and Search(checks=SPECS).reproduce(saved.read_plan())
     if is_refusal(failure and failure.violation):
         return True
