@@ -195,6 +195,7 @@ def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_c
     assert "transaction_end" not in counts.pop("exactly_once_processing").actions_not_taken  # of none of the areas
     assert {action for runs in counts.values() for action in runs.actions_not_taken} == {
         *(action.__name__ for action in OTHER_CHOICES if action is not controller_refuse_isr_change),
+        "broker_restart",  # it takes the three parts of that step one by one, as Kafka does
         "consumer_stall",
         "consumer_repeat_join",
         "coordinator_handle_late_join",

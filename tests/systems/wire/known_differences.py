@@ -147,6 +147,13 @@ KNOWN = (
         sent="'Produce', 11|'TxnOffsetCommit', 4",
     ),
     Known(
+        r"Produce .*error_code: 45 there, 0 here",
+        "a batch that fails its verification leaves its sequence number there, and no higher one begins a transaction",
+        diverges=True,
+        after="Produce (47|48|49|90|120)",
+        sent="'is_transactional': 1",
+    ),
+    Known(
         r'AlterConfigs : \{"connection": "silent"\} there, .*"error_code": 42.*',
         "a request that names a resource twice gets no response there",
         diverges=True,
