@@ -145,20 +145,25 @@ def fault_behind_jump(record: Record, index: int, position: int) -> str | None:
 def is_reset_by_follower(record: Record, own: Sequence[Event], position: int) -> bool:
     """Whether a consumer has gone back to offset 0 after a follower's error, when its time with that follower was over.
 
-    The events are those of one consumer in one partition.
+    The events are those of one consumer in one partition. Once that time is over, the consumer may ask the leader for
+    the refused offset before it comes to the error.
     """
     lease_seconds = record.plan.number("metadata.max.age.ms") / 1000
     sent_at = inf
     refused_lease_at = inf
+    refused_offset = ""
     is_reset = False
     for seconds, _, kind, words in own:
+        is_over = seconds - refused_lease_at >= lease_seconds
         if kind == "follower-lacks" and record.rank(words[0], int(words[1])) == position:
             refused_lease_at = sent_at
+            refused_offset = words[1]
         elif kind in ("is-sent-to-follower", "asks-leader"):
-            is_reset = words[1] == "0" and (is_reset or seconds - refused_lease_at >= lease_seconds)
+            is_reset = words[1] == "0" and (is_reset or is_over)
         if kind == "is-sent-to-follower":
             sent_at = seconds
-            refused_lease_at = inf
+            if not (is_over and words[1] == refused_offset):
+                refused_lease_at = inf
     return is_reset
 
 

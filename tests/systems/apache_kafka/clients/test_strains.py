@@ -122,6 +122,7 @@ def test_only_a_rebalance_that_times_out_during_slow_work_explains_two_owners(se
         "[p follower-lacks a 2|]; at 1.5; p asks-leader a 0; p gets a 0 x",
         "p follower-lacks a 2; at [1.5|0.5]; p asks-leader a 0; p gets a 0 x",
         "[p|q] follower-lacks a 2; at 1.5; p asks-leader a 0; p gets a 0 x",
+        "p follower-lacks a 2; at [1.5|0.5]; p is-sent-to-follower a 2; at 1.6; p asks-leader a 0; p gets a 0 x",
         "p follower-lacks a 2; at 1.5; p asks-leader a 0; p gets a [0 x|1 y]",
     ],
 )
