@@ -23,7 +23,7 @@ LONG = "((slow or deep) and not in_verify) or real"
 """The checks of `logproof verify --deep` run once, in the test of their area."""
 UNPORTED = "port this test to the changed model"
 """Why a test that quotes the model is skipped. Among the long tests, that counts as a failure."""
-REPORT_CHARACTERS = 4_000
+REPORT_CHARACTERS = 20_000
 """So much of a failure is recorded at once. pytest prints it only at the end, which may be hours later."""
 SOURCES_OF_TESTS = {
     "tests/cli": ("logproof/cli/",),
@@ -216,7 +216,7 @@ class LongTests:
             "at": report.stop,
         }
         if result["outcome"] == "failed":
-            result["report"] = "\n".join(phase.longreprtext for phase in phases if phase.failed)[-REPORT_CHARACTERS:]
+            result["report"] = "\n".join(phase.longreprtext for phase in phases if phase.failed)[:REPORT_CHARACTERS]
         if result["outcome"] == "skipped":
             result["reason"] = next((phase.longrepr[2] for phase in phases if phase.skipped), "")
             if UNPORTED in result["reason"]:

@@ -226,7 +226,7 @@ def test_diagrams_fit_the_page(
 def rebalance(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The page of a consumer group in which a member pauses."""
     path = tmp_path_factory.mktemp("pages") / "rebalance.html"
-    assert logproof("simulate", "cluster", "--recipe", "member-pauses", "--html", path)[0] == 0
+    assert logproof("simulate", "rebalance", "--recipe", "member-pauses", "--html", path)[0] == 0
     return path
 
 

@@ -127,7 +127,7 @@ def test_the_default_seeds_find_four_faults_that_need_a_strain_and_nothing_new(k
 @pytest.mark.parametrize(
     ("finding", "seed", "remedy"),
     [
-        ("rejoined-worker", 28, {"workload.listener": "empty"}),
+        ("rejoined-worker", 7, {"workload.listener": "empty"}),
         ("missed-generation", 135, {"session.timeout.ms": 2500}),
         ("follower-reset", 3, {"client.rack": "none"}),
         ("uncounted-poll", 83, {"max.poll.interval.ms": 20_000}),
