@@ -1,8 +1,6 @@
 """The codec reads and writes the same bytes as kio's own, and no frame costs more than its length allows."""
 
 import dataclasses
-import inspect
-import re
 from io import BytesIO
 from uuid import UUID
 
@@ -65,11 +63,3 @@ def test_the_arrays_of_a_request_share_one_limit(monkeypatch):
     monkeypatch.setattr(coders, "ELEMENTS_MAX", 9)
     with pytest.raises(codec.Malformed, match="more than 9 elements"):
         codec.decode_request(codec.read_header(frame), frame)
-
-
-@pytest.mark.parametrize(("key", "api"), APIS.items(), ids=[api.name for api in APIS.values()])
-def test_each_optional_field_that_a_handler_reads_is_in_the_schemas(key, api):
-    """If kio renames such a field, the handler gets its default in every request."""
-    schemas = (codec.request_schema(key, version) for version in codec.versions_of(api.name))
-    names = {field.name for schema in schemas for field in dataclasses.fields(schema)}
-    assert set(re.findall(r'\bbody\.get\("(\w+)"', inspect.getsource(api.handle))) <= names

@@ -135,7 +135,7 @@ def test_old_clients_are_told_the_finalized_features_but_no_range_that_begins_at
 @pytest.mark.parametrize(("generation", "error"), [(1, Error.NONE), (0, Error.ILLEGAL_GENERATION)])
 def test_a_transaction_commits_an_offset_only_in_the_generation_of_its_member(generation, error):
     async def script(send_request):
-        member = {"group_id": "g", "session_timeout": 9000, "protocol_type": "consumer"}
+        member = {"group_id": "g", "session_timeout": 9000, "rebalance_timeout": 9000, "protocol_type": "consumer"}
         joined = await send_request("JoinGroup", 3, protocols=[{"name": "range"}], **member)
         member["member_id"] = joined["member_id"]
         await send_request("SyncGroup", 3, generation_id=1, **member)
