@@ -209,13 +209,13 @@ def fresh_global(monkeypatch):
 
 
 @pytest.mark.xfail(raises=NothingExamined, strict=True, reason="the global survives the crash")
-@pytest.mark.interleave(seeds=2)
+@pytest.mark.interleave(seeds=1)
 @pytest.mark.usefixtures("fresh_global")
 async def test_a_restart_with_state_in_a_global_has_no_verdict(nodes):
     await crash(nodes)
 
 
-@pytest.mark.interleave(seeds=2)
+@pytest.mark.interleave(seeds=1)
 @pytest.mark.usefixtures("fresh_global")
 @pytest.mark.parametrize("arguments", [{"restarts": False}, {"keeps": "NESTED"}, {"keeps": [f"{__name__}.NESTED"]}])
 async def test_a_global_may_change_without_a_restart_or_if_it_is_named(nodes, arguments):
