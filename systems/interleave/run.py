@@ -176,7 +176,9 @@ class Run:
 
     def _note_memory(self) -> None:
         """Call this before the fixtures end, which may restore globals."""
-        for node in () if self._faults is None else self._faults.nodes:
+        if self._faults is None:
+            return
+        for node in self._faults.nodes:
             if node._memory is not None:
                 self.changed_memory[node.name] = node._memory.compare()
             if node.restarts:
