@@ -27,7 +27,11 @@ def is_special(name: str) -> bool:
 
 
 def is_users_module(module: object) -> TypeIs[ModuleType]:
-    return isinstance(module, ModuleType) and is_users(vars(module).get("__file__") or "", module.__name__)
+    """A package without `__init__.py` has only a folder."""
+    if not isinstance(module, ModuleType):
+        return False
+    file = vars(module).get("__file__") or f"{next(iter(vars(module).get('__path__', ())), '<')}/__init__.py"
+    return is_users(file, module.__name__)
 
 
 def is_users_class(kind: type) -> bool:

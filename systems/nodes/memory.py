@@ -4,7 +4,6 @@ That is in the globals, class attributes and default arguments that its code nam
 that are older than its process. A plain list or dict in a variable of the test may change: that is how a test observes.
 """
 
-import sys
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from functools import cached_property, partial
@@ -22,6 +21,7 @@ from logproof.systems.nodes.contents import (
     items_of,
     parts_of,
 )
+from logproof.systems.nodes.late_imports import modules_imported_by, value_in
 
 CODE: Final = (type, FunctionType, ModuleType, LazyImportType)
 
@@ -125,7 +125,7 @@ class Reach:
             space = read()
             return {key: space[key] for key in new_keys if key in space}
 
-        self._in_variables += map(read().get, keys)
+        self._in_variables += map(partial(value_in, read()), keys)
         new_keys = [key for key in keys if not is_special(key) and (owner, key) not in self._keys]
         self._keys.update((owner, key) for key in new_keys)
         if new_keys:
@@ -151,7 +151,7 @@ def made_by_factory(function: FunctionType) -> list[str]:
 
 
 def names_in(code: CodeType) -> Iterator[str]:
-    """The globals, attributes and imports that some code names, with its inner functions."""
+    """The globals and attributes that some code names, with its inner functions."""
     yield from code.co_names
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
@@ -160,13 +160,12 @@ def names_in(code: CodeType) -> Iterator[str]:
 
 def namespaces_of(function: FunctionType, names: Collection[str]) -> Iterator[Mapping[str, Any]]:
     """The globals of a function, and those of the user's modules that it names, as in `package.module.LOG`."""
-    yield function.__globals__
-    spaces: list[Mapping[str, Any]] = [function.__globals__, sys.modules]
+    spaces = [function.__globals__, *map(vars, modules_imported_by(function))]
     for space in spaces:
-        for module in filter(is_users_module, map(space.get, names)):
+        yield space
+        for module in filter(is_users_module, (value_in(space, name) for name in names)):
             if all(vars(module) is not known for known in spaces):
                 spaces.append(vars(module))
-                yield vars(module)
 
 
 def is_test_class(kind: type) -> bool:

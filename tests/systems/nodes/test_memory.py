@@ -5,6 +5,7 @@ import collections
 import contextvars
 import enum
 import functools
+import importlib
 import itertools
 import logging
 import sys
@@ -190,6 +191,31 @@ def test_a_change_is_found_unless_it_is_named(program, name):
     program()
     assert [found.rpartition(".")[2] for found in memory.compare()] == ([name] if name else [])
     assert keeping.compare() == set()
+
+
+@pytest.mark.parametrize(
+    "program",
+    [
+        "def main():\n    from .registry import LOG\n    LOG.append(1)",
+        "def main():\n    from . import registry\n    registry.LOG.append(1)",
+        "def main():\n    import shop.registry\n    shop.registry.LOG.append(1)",
+        "lazy from shop.registry import LOG\ndef main():\n    LOG.append(1)",
+        "lazy import shop.registry\ndef main():\n    shop.registry.LOG.append(1)",
+        "def main():\n    from .registry import LOG\n    LOG.append(1)\n    if not LOG:\n        from . import broken",
+    ],
+)
+def test_a_change_is_found_in_a_module_that_the_program_imports_late(program, tmp_path, monkeypatch, request):
+    folder = tmp_path / "shop"
+    folder.mkdir()
+    for name, text in {"server": program, "registry": "LOG = []", "broken": "1 / 0"}.items():
+        (folder / f"{name}.py").write_text(text)
+    monkeypatch.syspath_prepend(tmp_path)
+    request.addfinalizer(lambda: [sys.modules.pop(name) for name in list(sys.modules) if name.startswith("shop")])
+    main = importlib.import_module("shop.server").main
+    memory = Memory(main, ())
+    assert memory.compare() == set()
+    main()
+    assert [name.rpartition(".")[2] for name in memory.compare()] == ["LOG"]
 
 
 async def remember(_node):
