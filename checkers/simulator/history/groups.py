@@ -54,6 +54,7 @@ class GroupHistory(GroupObserver):
         self.keys = log_tracker.keys
         self.topics = log_tracker.topics
         self.expired = log_tracker.expired
+        self.resets = log_tracker.resets
         self.exact = log_tracker.exact
         self.settings = settings
         self.clock = clock
@@ -155,11 +156,14 @@ class GroupHistory(GroupObserver):
                 polls.append((process, part))
 
     def reader_of(self, consumer: GroupMember, polled: Records) -> int:
-        """The process of a poll. It is a new one if the consumer has gone back from a removed offset."""
+        """The process of a poll. It is a new one if the consumer has left a removed offset, back or for the end."""
         partition, records = polled
-        position = self.positions.get(self.readers[consumer.client, partition], 0)
-        if records[0].offset < position < self.expired[partition]:
-            self.seek(consumer, partition, records[0].offset)
+        first = records[0].offset
+        position = self.positions.get(self.readers[consumer.client, partition])
+        if position is not None and position < self.expired[partition]:
+            ends = (end for client, end in self.resets[partition] if client == consumer.client)
+            if first < position or any(position < end <= first for end in ends):
+                self.seek(consumer, partition, first)
         process = self.readers[consumer.client, partition]
         self.positions[process] = records[-1].offset + 1
         return process

@@ -76,6 +76,11 @@ def test_a_member_that_a_new_leader_resets_to_a_removed_offset_raises_no_alarm()
     assert logproof("simulate", "fuzzer", "aimed-faults", "--seed", 13)[0] == 0
 
 
+@pytest.mark.deep
+def test_a_member_that_goes_from_a_removed_offset_to_the_latest_one_raises_no_alarm():
+    assert logproof("simulate", "fuzzer", "one-aimed-fault", "--seed", 72, "--max-shrink-events", 0)[0] == 0
+
+
 def play_drawn_removals(seed):
     choices = choices_from_seed(seed)
     clients = choices.pick(({}, {"members": 2, "late_members": 1}, {"members": 1}, {"transactions": 2}), "clients")
