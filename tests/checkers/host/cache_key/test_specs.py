@@ -5,7 +5,7 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 import pytest
-from hypothesis import HealthCheck, example, given, settings
+from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
 from logproof.checkers.compiler.specs import compile as compiler
@@ -190,4 +190,6 @@ def test_a_constant_that_is_changed_in_a_running_process_is_seen(tmp_path):
 @given(st.lists(st.sampled_from(EDITS), max_size=3).map(dict), st.sampled_from([*EDITS, *FIRST.items()]))
 @example({}, ("docstring", "Words."))
 def test_after_any_edit_a_warm_run_equals_a_cold_one(tmp_path, before, edit):
+    texts = FIRST | before | dict([edit])
+    assume(all(int(one["bound"]) <= int(one["range"]) for one in (FIRST | before, texts)))  # or no state is initial
     compare_warm_and_cold(tmp_path, before, dict([edit]))
