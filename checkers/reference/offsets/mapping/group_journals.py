@@ -233,6 +233,11 @@ class GroupJournals(GroupObserver):
         if isinstance(request, OffsetCommitRequest) and response is None:
             self.give_up_commit(consumer.client, request)
 
+    @listener
+    def refuse(self, consumer: GroupMember, request: Request) -> None:
+        if isinstance(request, OffsetCommitRequest):
+            self.give_up_commit(consumer.client, request)
+
     def give_up_commit(self, client: int, request: OffsetCommitRequest) -> None:
         if client in self.clients:
             for partition, value in offsets_of(request):
