@@ -24,8 +24,10 @@ from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.reproduce import repeat
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.scenario import ALL_CHECKS
+from logproof.checkers.simulator.scripted.cluster import start_cluster
 from logproof.checkers.simulator.shrinking.repair import without_bug
 from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.protocol import Error
 from logproof.specs.language import Record
 from logproof.specs.language.faults import FAULT_ERRORS
 from logproof.specs.language.instance import Instance
@@ -93,12 +95,25 @@ def paths_of_columns(oracle: Oracle) -> tuple[Path, ...]:
     return tuple(oracle.column_of)
 
 
+def handover_after_a_failed_commit() -> Simulation:
+    """No scene has this without a fault, and few random runs do."""
+    with start_cluster(members=2, late_members=1, protocol="eager") as cluster:
+        cluster.send()
+        cluster.run_for(5)
+        cluster.fail_next("OffsetCommit", Error.REBALANCE_IN_PROGRESS, times=50)
+        cluster.start_member(cluster.members[1])
+        cluster.run_for(400)
+        cluster.end_faults()
+    return cluster
+
+
 def simulations() -> Iterator[Simulation]:
     """The scenes, the saved run of each bug without that bug, and some random runs."""
     for scene in SCENES.values():
         run = scene.begin_run(())
         run.play(scene.script)
         yield run.cluster
+    yield handover_after_a_failed_commit()
     for bug in PROFILES:
         if (saved := known_run(bug)) is not None:
             plan = saved.read_plan(requires_all_steps=False)
