@@ -5,7 +5,8 @@ The spec checks each decision. The driver checks that it takes effect when it is
 Source: KIP-98, KIP-890.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from itertools import count
 from typing import Final, NamedTuple
 
@@ -52,6 +53,7 @@ SLOW_MARKERS: Final = 2
 FIRST_EPOCHS: Final = 0, 126, 254, 32_762
 """Where the epochs of an aged run begin. It usually has up to five more, and Kafka's last one is 32,767."""
 INT16_MAX: Final = (1 << 15) - 1
+STEPS_FOR_MARKERS: Final = 4
 
 
 class Write(NamedTuple):
@@ -182,15 +184,38 @@ class TransactionCoordinatorDriver:
     def run(self) -> None:
         weights = {self.send: 12, self.confirm_marker: 5, self.wait: 3, self.change_isr: 1, self.fail_over: 1}
         for _ in range(STEPS):
-            self.choices.pick_by_weight(weights, "step")()
-            if not self.choices.happens("the followers lag", once_in=3):
-                self.replicate()
-            self.work()
-            DECISIONS_ARE_TOLD_WHEN_COMMITTED.require_equal(
-                "the responses", by_request(self.coordinator.responses), by_request(self.responses)
-            )
-            self.coordinator.responses.clear()
-            self.responses.clear()
+            self.take_step(self.choices.pick_by_weight(weights, "step"))
+        if self.choices.happens("a successor with version 1", once_in=4):
+            self.let_former_producer_return()
+
+    def let_former_producer_return(self) -> None:
+        """A new process aborts a transaction within its epoch, and its predecessor aborts. Chance seldom does that."""
+
+        def request(message: TransactionRequest) -> None:
+            if message.producer[1] < self.settings.max_epoch:
+                self.take_step(partial(self.handle, message))
+            for _ in range(STEPS_FOR_MARKERS):
+                self.take_step(self.confirm_marker)
+
+        self.take_step(self.wait)
+        for _ in range(2):  # the first attempt may only abort an open transaction
+            request(protocol.InitTransactionsRequest(NAME, (NO_PRODUCER_ID, NO_EPOCH), None, version=1))
+        producer_id, epoch = successor = self.current.producer
+        if epoch > 0:
+            request(protocol.AddPartitionsToTxnRequest(NAME, successor, self.partitions[0], version=1))
+            request(protocol.EndTxnRequest(NAME, successor, committed=False, version=1))
+            request(protocol.EndTxnRequest(NAME, (producer_id, epoch - 1), committed=False, version=2))
+
+    def take_step(self, step: Callable[[], None]) -> None:
+        step()
+        if not self.choices.happens("the followers lag", once_in=3):
+            self.replicate()
+        self.work()
+        DECISIONS_ARE_TOLD_WHEN_COMMITTED.require_equal(
+            "the responses", by_request(self.coordinator.responses), by_request(self.responses)
+        )
+        self.coordinator.responses.clear()
+        self.responses.clear()
 
     def take_decision(self, request_id: RequestId | None, end_before: int) -> Decision:
         """Check the decision of the last step, and that just its record was written."""
@@ -291,7 +316,9 @@ class TransactionCoordinatorDriver:
         return request
 
     def send(self) -> None:
-        request = self.next_request()
+        self.handle(self.next_request())
+
+    def handle(self, request: TransactionRequest) -> None:
         self.log_step(request)
         request_id = RequestId(client=0, correlation_id=next(self.numbers))
         end_before = self.log.end_offset
