@@ -200,7 +200,8 @@ class TransactionCoordinatorDriver:
         self.take_step(self.wait)
         for _ in range(2):  # the first attempt may only abort an open transaction
             request(protocol.InitTransactionsRequest(NAME, (NO_PRODUCER_ID, NO_EPOCH), None, version=1))
-        producer_id, epoch = successor = self.current.producer
+        successor = self.current.producer
+        producer_id, epoch = successor
         if epoch > 0:
             request(protocol.AddPartitionsToTxnRequest(NAME, successor, self.partitions[0], version=1))
             request(protocol.EndTxnRequest(NAME, successor, committed=False, version=1))
