@@ -43,6 +43,7 @@ LEAVES: Final = -1
 LEAVES_FOR_A_WHILE: Final = -2
 """The member epoch of a static member that stops, but will come back."""
 NO_PRODUCER_ID: Final = -1
+NO_PRODUCER: Final = NO_PRODUCER_ID, NO_EPOCH
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 TRANSACTIONS_TOPIC: Final = "__transaction_state"
 SHARE_STATE_TOPIC: Final = "__share_group_state"
@@ -615,7 +616,7 @@ class TransactionRequest(VersionedRequest, frozen=True):
 
 
 class InitTransactionsRequest(TransactionRequest, frozen=True):
-    """InitProducerId with a transactional id. A new process has `NO_PRODUCER_ID`."""
+    """InitProducerId with a transactional id. A new process has `NO_PRODUCER`."""
 
     transaction_timeout_ms: int | None = None
     """None stands for the timeout in the cluster's settings."""

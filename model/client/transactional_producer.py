@@ -26,8 +26,7 @@ from logproof.model.declarations.interface import envelope, interface
 from logproof.model.events import NEVER
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
-    NO_EPOCH,
-    NO_PRODUCER_ID,
+    NO_PRODUCER,
     AddOffsetsToTxnRequest,
     AddPartitionsToTxnRequest,
     EndTxnRequest,
@@ -87,7 +86,7 @@ class Transaction:
     offsets: OffsetCommitRequest | None = None
     commits: bool = True
     """False once the application or the producer has chosen to abort."""
-    producer: tuple[int, int] = NO_PRODUCER_ID, NO_EPOCH
+    producer: tuple[int, int] = NO_PRODUCER
     is_fenced: bool = False
     outcome: SendOutcome | None = None
     """ACKNOWLEDGED if it is committed, and FAILED if it never will be."""
@@ -114,7 +113,7 @@ class TransactionalProducer:
         self.settings = settings
         self.client = client
         self.phase = Phase.STARTING
-        self.id_and_epoch = (NO_PRODUCER_ID, NO_EPOCH)
+        self.id_and_epoch = NO_PRODUCER
         self.idempotent_producer = self.new_idempotent_producer(observer)
         """Sends the records of this epoch."""
         self.transaction = Transaction((), outcome=SendOutcome.FAILED)

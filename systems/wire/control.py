@@ -15,10 +15,9 @@ from logproof.model.protocol import (
     ACKS_ALL,
     JOINS,
     LEAVES,
-    NO_EPOCH,
     NO_GENERATION,
     NO_MEMBER,
-    NO_PRODUCER_ID,
+    NO_PRODUCER,
     TRANSACTIONS_TOPIC,
     AddPartitionsToTxnRequest,
     ConsumerGroupHeartbeatRequest,
@@ -163,7 +162,7 @@ class Control:
         name = f"logproof-{next(self._transactions)}"
         partition = self.partition(topic, index)
         coordinator = self.leader(TRANSACTIONS_TOPIC, index=0)
-        session = await send_request(coordinator, InitTransactionsRequest(name, (NO_PRODUCER_ID, NO_EPOCH), version=1))
+        session = await send_request(coordinator, InitTransactionsRequest(name, NO_PRODUCER, version=1))
         producer = session.producer_id, session.producer_epoch
         await send_request(coordinator, AddPartitionsToTxnRequest(name, producer, partition, version=1))
         sender = Producer(session.producer_id, session.producer_epoch, base_sequence=0)

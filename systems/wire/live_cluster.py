@@ -27,8 +27,7 @@ from logproof.model.events import NEVER, Event, Message, Timer
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import (
-    NO_EPOCH,
-    NO_PRODUCER_ID,
+    NO_PRODUCER,
     OFFSETS_TOPIC,
     TRANSACTIONS_TOPIC,
     GroupRequest,
@@ -238,7 +237,7 @@ class LiveCluster:
         metadata = self.model.metadata
         leader = metadata.partitions[metadata.topics[TRANSACTIONS_TOPIC][0]].leader
         broker = leader or 0  # without a leader, any broker will do
-        self.send_request(broker, InitTransactionsRequest(transactional_id, (NO_PRODUCER_ID, NO_EPOCH))).cancel()
+        self.send_request(broker, InitTransactionsRequest(transactional_id, NO_PRODUCER)).cancel()
 
     def move_leader(self, partition: PartitionId) -> int | None:
         """Let the next replica that is in sync lead. Returns it, or None if there is none."""

@@ -26,7 +26,6 @@ PARTITION_SET_FIELDS: Final = frozenset({"owned", "assignment", "partitions"})
 """The fields that are sets of partitions, if they are numbers."""
 LISTED_MAX: Final = 6
 MESSAGE_BYTES_MAX: Final = 40
-NO_PRODUCER: Final = protocol.NO_PRODUCER_ID, protocol.NO_EPOCH
 
 
 def name_partition(run: Run, number: int) -> str:
@@ -90,7 +89,7 @@ def fields_of(run: Run, message: Struct | Any) -> Iterator[str]:
             yield f"acks={'all' if value == protocol.ACKS_ALL else value}"
         elif name == "committed":
             yield "commit" if value else "abort"
-        elif name not in OMITTED_FIELDS and not is_absent and value != NO_PRODUCER:
+        elif name not in OMITTED_FIELDS and not is_absent and value != protocol.NO_PRODUCER:
             yield describe_field(run, name, value)
 
 

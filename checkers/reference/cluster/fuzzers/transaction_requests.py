@@ -11,11 +11,10 @@ from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.model import protocol
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import ACKS_ALL, NO_EPOCH, NO_PRODUCER_ID, TRANSACTIONS_TOPIC, ProducerIdAndEpoch, Topic
+from logproof.model.protocol import ACKS_ALL, NO_PRODUCER, TRANSACTIONS_TOPIC, ProducerIdAndEpoch, Topic
 from logproof.model.transactions.coordinator import TransactionCoordinator
 from logproof.model.transactions.metadata import State, TransactionMetadata
 
-NO_PRODUCER: Final = NO_PRODUCER_ID, NO_EPOCH
 VERSIONS: Final = {"a": 1, "b": 2, "c": 2}
 """The version of transactions that each transactional id uses."""
 PARTITIONS_MAX: Final = 12

@@ -29,7 +29,14 @@ from logproof.model.events import NEVER
 from logproof.model.group.partitions import partitions_of, set_of
 from logproof.model.log.records.batch import Batch, encode
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import NO_EPOCH, NO_PRODUCER_ID, Error, RequestId, TransactionRequest, TransactionResponse
+from logproof.model.protocol import (
+    NO_PRODUCER,
+    NO_PRODUCER_ID,
+    Error,
+    RequestId,
+    TransactionRequest,
+    TransactionResponse,
+)
 from logproof.model.transactions.coordinator import TransactionCoordinator, decode_records
 from logproof.model.transactions.metadata import DEAD, Decision, Rules, State, TransactionMetadata
 from logproof.model.transactions.observer import Change, TransactionCoordinatorObserver
@@ -99,7 +106,7 @@ def choose_request(
     producer_id, epoch = producer
     if epoch == max_epoch:  # no producer is given this epoch; it is only for markers
         producer_id = NO_PRODUCER_ID
-        producer = NO_PRODUCER_ID, NO_EPOCH
+        producer = NO_PRODUCER
     version = one_of(2, 2, 1)
     if producer_id == NO_PRODUCER_ID or choices.happens("InitProducerId", once_in=6):
         timeout_ms = one_of(None, 6)
@@ -137,7 +144,7 @@ class TransactionCoordinatorDriver:
         partitions = scale.count("partitions", domains.number(2, "partitions", 2, 16), above=256)
         self.partitions = range(first_partition, first_partition + partitions)
         self.decisions = Decisions()
-        self.producers = [(NO_PRODUCER_ID, NO_EPOCH)]
+        self.producers = [NO_PRODUCER]
         """Each producer id and epoch that the transactional id has had."""
         self.responses: list[tuple[RequestId, TransactionResponse]] = []
         self.now = scale.first_ms(approach=40)
@@ -199,7 +206,7 @@ class TransactionCoordinatorDriver:
 
         self.take_step(self.wait)
         for _ in range(2):  # the first attempt may only abort an open transaction
-            request(protocol.InitTransactionsRequest(NAME, (NO_PRODUCER_ID, NO_EPOCH), None, version=1))
+            request(protocol.InitTransactionsRequest(NAME, NO_PRODUCER, None, version=1))
         successor = self.current.producer
         producer_id, epoch = successor
         if epoch > 0:

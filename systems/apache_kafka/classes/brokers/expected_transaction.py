@@ -17,6 +17,7 @@ from logproof.checkers.reference.transactions.rules import COORDINATOR_DECIDES_A
 from logproof.checkers.results.violation import Property
 from logproof.model.protocol import (
     NO_EPOCH,
+    NO_PRODUCER,
     NO_PRODUCER_ID,
     AddPartitionsToTxnRequest,
     EndTxnRequest,
@@ -65,7 +66,7 @@ class ExpectedTransaction:
     def __init__(self, version: int) -> None:
         self.settings = TransactionSettings(version)
         self.now_ms = 0
-        self.producers = [(NO_PRODUCER_ID, NO_EPOCH)]
+        self.producers = [NO_PRODUCER]
         """Each producer id and epoch that the transactional id has had."""
         self.loaded_producer: tuple[int, int] | None = None
         """The id and the epoch at the last fail-over. Kafka's log does not tell whose request has led to them."""
