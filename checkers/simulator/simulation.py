@@ -22,6 +22,7 @@ from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.check import Check, combine
 from logproof.checkers.simulator.faults.disks import storage_of
 from logproof.checkers.simulator.history.clients import client_entries, read_all
+from logproof.checkers.simulator.history.late_retries import duplicates_unchecked_in
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.history.transactions import transaction_entries
 from logproof.checkers.simulator.kafka_rules import idle_rules, is_harm, with_switches
@@ -455,6 +456,9 @@ class Simulation:
             yield NotExamined("all but convergence", "the scenario has no check that applies to its system")
         yield from (NotExamined(str(action), "it has not happened") for action in self.unapplied)
         yield from (*self._doubts.values(), *dict.fromkeys(self.state.gaps))
+        log_tracker = self.state.log_tracker
+        for number in sorted(log_tracker.late_retries.partitions):
+            yield duplicates_unchecked_in(log_tracker.places[number])
         if self.state.has_cluster and not self.scenario.is_drawn and not self._is_idle():
             yield from self._find_unpromised()
 

@@ -11,8 +11,11 @@ from collections import defaultdict, deque
 from functools import partial
 from typing import Final
 
+from logproof.checkers.results.scope import NotExamined
+from logproof.checkers.results.violation import Place
 from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import BatchHeader, CorruptBatch, read_header
+from logproof.specs.catalogue.assumptions import RETRIES_PRECEDE_CLEANING
 
 IN_FLIGHT_MAX: Final = 5
 """A producer no longer waits for a batch that so many others have followed."""
@@ -22,7 +25,8 @@ class LateRetries:
     """It gets the batches of the partitions that may lose records."""
 
     def __init__(self) -> None:
-        self.has_happened = False
+        self.partitions = set[int]()
+        """Those that have got such a retry."""
         self._latest = defaultdict[tuple[int, int], deque[BatchHeader]](partial(deque, maxlen=IN_FLIGHT_MAX))
         """The last committed batches, by partition and producer id."""
 
@@ -37,8 +41,19 @@ class LateRetries:
         except CorruptBatch:
             return
         for first in self._latest.get((leader.partition, sent.producer_id), ()):
-            if (first.producer_epoch, first.base_sequence) == (sent.producer_epoch, sent.base_sequence):
-                self.has_happened |= has_no_trace_of(leader, first)
+            is_retry = (first.producer_epoch, first.base_sequence) == (sent.producer_epoch, sent.base_sequence)
+            if is_retry and has_no_trace_of(leader, first):
+                self.partitions.add(leader.partition)
+
+
+def duplicates_unchecked_in(place: Place) -> NotExamined:
+    """What the verdict says about a partition that has got such a retry."""
+    return NotExamined(
+        f"that {place} has each record once",
+        "a batch was retried after retention or compaction had removed it",
+        f"the guarantees assume {RETRIES_PRECEDE_CLEANING.name}",
+        hides="duplicates in that partition, and the order of its records",
+    )
 
 
 def has_no_trace_of(leader: Replica, committed: BatchHeader) -> bool:

@@ -9,6 +9,7 @@ import pytest
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.logs.settings import Settings
 from logproof.checkers.reference.cluster.checks.anomalies import find_anomalies
+from logproof.checkers.reference.cluster.checks.clients import broken_by_late_retries
 from logproof.checkers.reference.rebalancing.checks.groups import Groups
 from logproof.checkers.simulator.bugs import PROFILES, SystemSwitches, bugs_of
 from logproof.checkers.simulator.history.clients import client_entries
@@ -22,6 +23,7 @@ from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.client.producer_batch import Delivery, SendOutcome
 from logproof.model.protocol import Error
 from tests.checkers.simulator.driving import shrunk
+from tests.command_line import logproof, logproof_json
 from tests.seed_blocks import deep_blocks
 
 
@@ -36,8 +38,14 @@ def test_nobody_warns_of_a_cluster_without_bugs(seeds: range) -> None:
 
 
 def test_a_retry_of_a_batch_that_compaction_has_removed_excuses_its_duplicate() -> None:
-    assert simulate(409).state.log_tracker.late_retries.has_happened
-    assert not simulate(408).state.log_tracker.late_retries.has_happened
+    simulation = simulate(409)
+    run = simulation.state
+    (retried,) = (run.log_tracker.keys[partition] for partition in run.log_tracker.late_retries.partitions)
+    assert [key for key in run.log_tracker.keys.values() if broken_by_late_retries(run, key)] == [retried]
+    assert len(run.log_tracker.keys) > 1
+    assert simulation.verdict == "holds"
+    assert any(f"that {retried} has each record once" in line for line in simulation.result.scope.lines())
+    assert not simulate(408).state.log_tracker.late_retries.partitions
 
 
 def test_groups_read_what_producers_wrote_to_several_topics() -> None:
@@ -116,3 +124,12 @@ def test_the_recorder_builds_the_history_that_its_file_has() -> None:
         read.decode_value(code) for code in read.value.tolist()
     ]
     assert built.fields == read.fields != {}
+
+
+def test_the_command_names_the_assumptions_that_have_excused_its_runs() -> None:
+    code, lines = logproof("simulate", "cluster", "--seed", "409")
+    assert (code, [line for line in lines if line.startswith("broken assumptions")]) == (
+        0,
+        ["broken assumptions, which excuse a run from some clauses: retries_precede_cleaning in 1 run"],
+    )
+    assert logproof_json("simulate", "cluster", "--seed", "409")[1]["excused_runs"] == {"retries_precede_cleaning": 1}

@@ -104,6 +104,13 @@ def broken_by_producers(run: Run) -> frozenset[Named]:
     return broken_if(not all(settings.enable_idempotence for settings in run.system.producers), SAFE_PRODUCERS)
 
 
+def broken_by_late_retries(run: Run, key: str) -> frozenset[Named]:
+    """What such retries have broken in the partition of an anomaly, or in any without a `key`."""
+    log_tracker = run.log_tracker
+    names = (log_tracker.keys[partition] for partition in log_tracker.late_retries.partitions)
+    return broken_if(any(key in ("", name) for name in names), RETRIES_PRECEDE_CLEANING)
+
+
 def is_written_again(run: Run, partition: int) -> bool:
     """Whether a deleted partition has a record that its producer has then sent to a new topic of the same name."""
     log_tracker = run.log_tracker
@@ -205,11 +212,10 @@ class Clients(Check):
         self.is_drained = is_drained
         broken = (
             broken_by_producers(run)
-            | broken_if(run.log_tracker.late_retries.has_happened, RETRIES_PRECEDE_CLEANING)
             | broken_if(self.is_unclean, CLEAN_ELECTIONS)
             | broken_if(run.log_tracker.deleted, TOPICS_STAY)
         )
-        context = Context(OF_CLIENTS, lambda _key: broken)
+        context = Context(OF_CLIENTS, lambda key: broken | broken_by_late_retries(run, key))
         for recorder in self.recorders():
             yield from find_recorded_anomalies(recorder, HistorySettings(drained=is_drained), context, run.gaps)
         yield from find_misplaced(run)
