@@ -16,6 +16,7 @@ from logproof.checkers.reference.clients.fuzzers.placement import PlacementDrive
 from logproof.checkers.reference.cluster.fuzzers.aged_clusters import run_aged_cluster
 from logproof.checkers.reference.cluster.fuzzers.aimed_faults import aim_faults, aim_one_fault
 from logproof.checkers.reference.cluster.fuzzers.applications import lose_a_broker, process_at_most_once, run_profile
+from logproof.checkers.reference.cluster.fuzzers.changed_subscriptions import change_subscriptions
 from logproof.checkers.reference.cluster.fuzzers.group_requests import send_group_requests
 from logproof.checkers.reference.cluster.fuzzers.held_messages import hold_messages
 from logproof.checkers.reference.cluster.fuzzers.large_clusters import run_large_cluster
@@ -134,6 +135,8 @@ TABLE: Final = (
                Seeds(2, 14, 20, 200), control="leader_epoch_not_persisted"),
     of_cluster("at-most-once", "a consumer group whose members commit before they process",
                Seeds(1, 8, 12, 200), process_at_most_once, control="processed_before_acknowledgement"),
+    of_cluster("changed-subscriptions", "a consumer group whose members subscribe to other topics",
+               Seeds(0, 6, 12, 200), change_subscriptions, control="answered_before_commit"),
     of_cluster("aimed-faults", "each kind of fault at each kind of message",
                Seeds(4, 60, 60, 600), aim_faults, control="retry_acknowledged_at_log_end"),
     of_cluster("one-aimed-fault", "one pair of a fault and a kind of message",

@@ -22,6 +22,7 @@ WITH_SETTINGS = (
     "replication", "cluster", "groups", "transactions", "share-groups", "at-most-once", "aimed-faults", "held-messages",
     "large-clusters", "aged-clusters", "wide-clusters", "resized-scenes", "group-requests", "brokers", "clients",
     "replicas", "classic-group", "consumer-group", "group-offsets", "group-member", "producer",
+    "changed-subscriptions",
 )  # fmt: skip
 
 

@@ -26,7 +26,7 @@ from logproof.model.deployment import System
 from logproof.model.events import CONTROLLER, Message
 from logproof.model.log.records.batch import records
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import OFFSETS_TOPIC, SHARE_STATE_TOPIC, GroupRequest, Request, RequestId
+from logproof.model.protocol import OFFSETS_TOPIC, SHARE_STATE_TOPIC, GroupRequest, JoinGroupRequest, Request, RequestId
 from logproof.model.quorum.events import RefuseFetch
 from logproof.model.quorum.messages import Fetch
 from logproof.model.quorum.node import Settings as QuorumSettings
@@ -235,6 +235,8 @@ class GroupSpecs(Check):
         if not isinstance(request, GroupRequest):
             return
         group = self.groups.get(request.group_id)
+        if group and isinstance(request, JoinGroupRequest) and request.has_changed_topics:
+            group.note_changed_topics(self.run.cluster, broker, request)
         if group and group.journal.narrowing:
             self.shown = group
             group.show(self.run.cluster, broker, request)

@@ -29,8 +29,16 @@ from logproof.model.cluster.observer import GroupObserver
 from logproof.model.declarations.hooks import listener
 from logproof.model.deployment import Deployment
 from logproof.model.group.coordinator.coordinator import Group
+from logproof.model.group.coordinator.generations import Generations
 from logproof.model.group.settings import Protocol, Settings
-from logproof.model.protocol import NO_MEMBER, GroupRequest, HeartbeatRequest, OffsetCommitRequest, Request
+from logproof.model.protocol import (
+    NO_MEMBER,
+    GroupRequest,
+    HeartbeatRequest,
+    JoinGroupRequest,
+    OffsetCommitRequest,
+    Request,
+)
 from logproof.specs.catalogue.assumptions import GROUP_STAYS
 from logproof.specs.language import NONE
 
@@ -141,6 +149,15 @@ class GroupFollower(GroupObserver):
         is_active = coordinator is not None and coordinator.state().is_active
         hosted = coordinator.groups.get(self.settings.group_id) if coordinator and is_active else None
         return None if hosted is None else hosted.group
+
+    def note_changed_topics(self, cluster: Cluster, broker: int, join: JoinGroupRequest) -> None:
+        """The spec has no topics. So it takes a JoinGroup in which only these are new for one that changes nothing."""
+        group = self.group_on(cluster, broker)
+        members = group.state().members if isinstance(group, Generations) else {}
+        member = members.get(join.spare if join.member_id == NO_MEMBER else join.member_id)
+        has_same_claim = member and (member.generation, member.owned) == (join.generation, join.owned)
+        if member and has_same_claim and member.topics != join.topics:
+            self.end_journal("a member has repeated its JoinGroup with other topics")
 
     def check_capacity(self, consumer: GroupMember) -> None:
         """End the journal if it is too long, or a consumer's ids are about to exceed the bounds of the spec."""
