@@ -12,7 +12,7 @@ from logproof.checkers.verify.results import costs as stored
 from logproof.reports import gallery
 from logproof.specs import catalogue
 from tools import regenerate
-from tools.derived import by_tests, costs, cover, hints
+from tools.derived import by_tests, costs, cover, goals, hints
 from tools.derived import gallery as derived_gallery
 
 
@@ -101,3 +101,14 @@ def test_a_wrong_argument_is_refused(arguments, message, capsys):
     with pytest.raises(SystemExit, match="2"):
         regenerate.main(arguments)
     assert message in capsys.readouterr().err
+
+
+def test_a_new_goal_is_out_of_date_until_a_run_reaches_it(tmp_path, monkeypatch, capsys):
+    easy, impossible = "a ProduceRequest", "a request that nobody sends"
+    monkeypatch.setattr(goals, "REACHED", tmp_path / "goals.json")
+    goals.REACHED.write_text('{"a goal that is gone": "cluster"}', encoding="utf-8")
+    monkeypatch.setattr(goals, "list_goals", lambda: {easy, impossible})
+    monkeypatch.setattr(goals, "runs_of_verify", lambda _missed: [("group-requests", 0), ("cluster", 0)])
+    code, lines = run(capsys, "goals")
+    assert (code, lines[-1]) == (1, f"goals: no run reaches this goal; let a fuzzer bring it about: {impossible}")
+    assert (list(goals.read_reached()), goals.find_outdated()) == ([easy], [impossible])

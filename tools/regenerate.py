@@ -15,7 +15,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1]))  # for `tools` and `tests`
 
-from tools.derived import DerivedFiles, by_tests, claims, costs, cover, gallery, hints, rules
+from tools.derived import DerivedFiles, by_tests, claims, costs, cover, gallery, goals, hints, rules
 
 
 def derived_files(*, allows_weaker: bool) -> dict[str, DerivedFiles]:
@@ -26,6 +26,7 @@ def derived_files(*, allows_weaker: bool) -> dict[str, DerivedFiles]:
         "gallery": gallery.GALLERY,
         "cover": cover.COVER_OF_SCENES,
         "rules": rules.USUAL_RULES,
+        "goals": goals.REACHED_GOALS,
         "pages": by_tests.PAGES,
         "costs": costs.COSTS_OF_CHECKS,
         "times": by_tests.TIMES_OF_TESTS,
