@@ -172,7 +172,8 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     if arguments.merge:
         checks, left_out = checks_for(arguments)
         results = merged_results(arguments, checks, ids)
-        results += run_checks(goal_checks(results, arguments.effort), resources_of(arguments, deadline), kept)
+        if goals := goal_checks(results, arguments.effort):
+            results += collect_results(goals, run_checks(goals, resources_of(arguments, deadline), kept), arguments)
     else:
         checks, left_out = start_checks(kept, arguments, has_edit=bool(changes.edited_files))
         checks, follow_ups = plan(checks, changes, kept, ids, arguments.effort)
