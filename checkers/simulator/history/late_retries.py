@@ -26,7 +26,7 @@ class LateRetries:
 
     def __init__(self) -> None:
         self.partitions = set[int]()
-        """Those that have got such a retry."""
+        """The partitions whose leader has got the retry of a removed batch."""
         self._latest = defaultdict[tuple[int, int], deque[BatchHeader]](partial(deque, maxlen=IN_FLIGHT_MAX))
         """The last committed batches, by partition and producer id."""
 
@@ -47,7 +47,7 @@ class LateRetries:
 
 
 def duplicates_unchecked_in(place: Place) -> NotExamined:
-    """What the verdict says about a partition that has got such a retry."""
+    """What the verdict says about a partition whose leader has got the retry of a removed batch."""
     return NotExamined(
         f"that {place} has each record once",
         "a batch was retried after retention or compaction had removed it",

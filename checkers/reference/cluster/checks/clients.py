@@ -105,7 +105,7 @@ def broken_by_producers(run: Run) -> frozenset[Named]:
 
 
 def broken_by_late_retries(run: Run, key: str) -> frozenset[Named]:
-    """What such retries have broken in the partition of an anomaly, or in any without a `key`."""
+    """The assumption that a retry after cleaning has broken in the partition `key`, or in any if `key` is empty."""
     log_tracker = run.log_tracker
     names = (log_tracker.keys[partition] for partition in log_tracker.late_retries.partitions)
     return broken_if(any(key in ("", name) for name in names), RETRIES_PRECEDE_CLEANING)

@@ -151,7 +151,7 @@ class GroupFollower(GroupObserver):
         return None if hosted is None else hosted.group
 
     def note_changed_topics(self, cluster: Cluster, broker: int, join: JoinGroupRequest) -> None:
-        """The spec has no topics. So it takes a JoinGroup in which only these are new for one that changes nothing."""
+        """End the journal if a JoinGroup changes only the topics. The spec has no topics, and expects no rebalance."""
         group = self.group_on(cluster, broker)
         members = group.state().members if isinstance(group, Generations) else {}
         member = members.get(join.spare if join.member_id == NO_MEMBER else join.member_id)
