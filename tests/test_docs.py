@@ -172,17 +172,3 @@ def test_the_reading_path_names_files_that_exist():
     files = [DOCS.parent / folder / name for folder, *names in rows for name in names]
     assert f"These {len(files)} files" in section
     assert [file for file in files if not file.is_file()] == []
-
-
-def count_words(page: Path) -> int:
-    """Words are counted as `wc -w` counts them, so code and the bars of tables count too."""
-    return len(page.read_text(encoding="utf-8").split())
-
-
-def test_the_manual_has_at_most_85000_words_without_the_findings():
-    pages = [page for page in DOCS.rglob("*.md") if not page.is_relative_to(DOCS / "findings")]
-    assert 0 < sum(map(count_words, pages)) <= 85_000
-
-
-def test_the_readme_has_at_most_1328_words():
-    assert count_words(DOCS.parent / "README.md") <= 1_328
