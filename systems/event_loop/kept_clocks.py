@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
-from datetime import datetime  # noqa: TID251 - it is replaced here
+from datetime import date, datetime  # noqa: TID251 - it is replaced here
 from functools import partial
 from types import BuiltinFunctionType, CellType, FunctionType, ModuleType
 from typing import Any, Final
@@ -47,7 +47,7 @@ class HeapScan:
         self.modules = list(sys.modules.values())
         has_frozen_objects = gc.get_freeze_count() > 0
         gc.unfreeze()  # or they would not be found
-        self.date_methods = list(filter(is_date_method, gc.get_referrers(datetime)))
+        self.date_methods = list(filter(is_date_method, gc.get_referrers(date, datetime)))
         self.holders = possible_holders([*SIMULATED, *self.date_methods])
         if has_frozen_objects:
             gc.freeze()
@@ -56,7 +56,7 @@ class HeapScan:
         self.reference_counts = self._count_references()
 
     def _count_references(self) -> list[int]:
-        return [sys.getrefcount(clock) for clock in (datetime, *SIMULATED, *self.date_methods)]
+        return [sys.getrefcount(clock) for clock in (date, datetime, *SIMULATED, *self.date_methods)]
 
     def _changed_holders(self) -> list[object]:
         with ExitStack() as stack:
@@ -79,7 +79,8 @@ def replace_kept_clocks(fixtures: Iterable[object]) -> Iterator[None]:
 
 
 def is_date_method(value: object) -> bool:
-    return type(value) is BuiltinFunctionType and value.__self__ is datetime and value.__name__ in ("now", "utcnow")
+    is_reading = type(value) is BuiltinFunctionType and value.__name__ in ("now", "utcnow", "today")
+    return is_reading and getattr(value, "__self__", None) in (date, datetime)
 
 
 def possible_holders(clocks: Sequence[object]) -> list[object]:
@@ -110,7 +111,8 @@ class KeptClocks:
         self.changed: list[object] = []
         """The holder of each reference that was replaced."""
         self._stack = stack
-        self._stand_ins = STAND_INS | {id(method): getattr(datetime, method.__name__) for method in date_methods}
+        replaced = {id(method): getattr(method.__self__, method.__name__) for method in date_methods}
+        self._stand_ins = STAND_INS | replaced
 
     def replace_in(self, holders: Iterable[object]) -> None:
         for holder in holders:

@@ -15,7 +15,7 @@ import uuid
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import copy_context
-from datetime import UTC, datetime  # noqa: TID251 - it is replaced here
+from datetime import UTC, date, datetime  # noqa: TID251 - it is replaced here
 from functools import partial
 from types import ModuleType
 from typing import Any, Final
@@ -53,12 +53,21 @@ def at_virtual_date(convert: Callable[[float], object], world: World, seconds: f
     return convert(EPOCH_SECONDS + world.now if seconds is None else seconds)
 
 
-def format_date(world: World, pattern: str, date: Any = None) -> str:
-    return REAL_STRFTIME(pattern, date or time.localtime(EPOCH_SECONDS + world.now))
+def format_date(world: World, pattern: str, fields: Any = None) -> str:
+    return REAL_STRFTIME(pattern, fields or time.localtime(EPOCH_SECONDS + world.now))
+
+
+def read_clock(world: World, clock: int) -> float:
+    """`time.clock_gettime` in a world. The clocks of processor time are not simulated."""
+    if clock in (time.CLOCK_PROCESS_CPUTIME_ID, time.CLOCK_THREAD_CPUTIME_ID):
+        return REAL_CLOCK(clock)
+    return EPOCH_SECONDS + world.now if clock == time.CLOCK_REALTIME else world.now
 
 
 REAL_SEED: Final = random.Random.seed
 REAL_STRFTIME: Final = time.strftime
+REAL_ASCTIME: Final = time.asctime
+REAL_CLOCK: Final = time.clock_gettime
 SIMULATED: Final[dict[Callable[..., Any], Callable[..., Any]]] = {
     time.time: lambda world: EPOCH_SECONDS + world.now,
     time.time_ns: lambda world: EPOCH_SECONDS * 10**9 + round(world.now * 1e9),
@@ -68,7 +77,11 @@ SIMULATED: Final[dict[Callable[..., Any], Callable[..., Any]]] = {
     time.perf_counter_ns: lambda world: round(world.now * 1e9),
     time.gmtime: partial(at_virtual_date, time.gmtime),
     time.localtime: partial(at_virtual_date, time.localtime),
+    time.ctime: partial(at_virtual_date, time.ctime),
+    time.asctime: lambda _world, fields=None: REAL_ASCTIME(fields or time.localtime()),
     time.strftime: format_date,
+    time.clock_gettime: read_clock,
+    time.clock_gettime_ns: lambda world, clock: round(read_clock(world, clock) * 1e9),
     time.sleep: sleep,
     os.urandom: lambda world, size: world.entropy.randbytes(size),
     socket.getaddrinfo: look_up,
@@ -121,7 +134,7 @@ def replace_in_modules(stack: ExitStack) -> None:
 
 
 def replace_dates(stack: ExitStack) -> None:
-    """Patch `datetime`, which reads the clock in C. A subclass would break libraries that compare types."""
+    """Patch `date` and `datetime`, which read the clock in C. A subclass would break libraries that compare types."""
 
     def now(kind: type[datetime], tz: Any = None) -> datetime:
         return kind.fromtimestamp(time.time(), tz)
@@ -129,6 +142,10 @@ def replace_dates(stack: ExitStack) -> None:
     def utcnow(kind: type[datetime]) -> datetime:
         return now(kind, UTC).replace(tzinfo=None)
 
+    def today(kind: type[date]) -> date:
+        return kind.fromtimestamp(time.time())
+
+    replace_methods(stack, date, {"today": classmethod(today)})
     replace_methods(stack, datetime, {"now": classmethod(now), "utcnow": classmethod(utcnow)})
 
 
@@ -170,6 +187,8 @@ def enter(world: World) -> Iterator[None]:
     random.seed(world.seed)
     with ExitStack() as stack, limit_stalls(world), watching(world):
         stack.callback(free_early_locks, world)
+        for latest_time in ("_last_timestamp_v6", "_last_timestamp_v7"):  # no new id is older than an earlier one
+            replace_attribute(stack, uuid, latest_time, None)
         if "aiokafka" in sys.modules:
             make_aiokafka_repeat(stack, sys.modules["aiokafka"])
         yield
@@ -180,8 +199,16 @@ def make_aiokafka_repeat(stack: ExitStack, aiokafka: ModuleType) -> None:
 
     It numbers its producers with a global counter, which is reset. It keeps its brokers in a set, whose order depends
     on their hashes. That of a host's name differs between processes, so brokers are hashed by their port.
+    Its C extension stamps a record with the real clock, so each record is given the virtual time.
     """
     aiokafka.AIOKafkaProducer._PRODUCER_CLIENT_ID_SEQUENCE = 0
     broker = aiokafka.structs.BrokerMetadata
     stack.callback(setattr, broker, "__hash__", broker.__hash__)
     broker.__hash__ = lambda metadata: metadata.port
+    builder = aiokafka.producer.message_accumulator.BatchBuilder
+    append = builder.append
+
+    def append_with_time(batch: object, *, timestamp: int | None, **record: object) -> object:
+        return append(batch, timestamp=time.time_ns() // 10**6 if timestamp is None else timestamp, **record)
+
+    replace_attribute(stack, builder, "append", append_with_time)

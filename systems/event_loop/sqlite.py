@@ -10,6 +10,7 @@ from types import TracebackType
 from typing import Any, Final, Literal
 
 from logproof.checkers.host.watched_world import WATCHED
+from logproof.systems.event_loop.sqlite_dates import follow_virtual_time
 from logproof.systems.event_loop.world import World
 
 REAL_CONNECT: Final = sqlite3.connect
@@ -24,6 +25,7 @@ def connect(_world: World, database: Any, *, timeout: float = 5.0, **options: An
     options["factory"] = with_base(Connection, options.get("factory", sqlite3.Connection))
     connection = REAL_CONNECT(database, timeout=0, **options)
     connection.busy_seconds = timeout
+    follow_virtual_time(connection)
     return connection
 
 

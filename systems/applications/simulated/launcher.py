@@ -21,6 +21,8 @@ PYTHON: Final = re.compile(r"python[\d.]*")
 PLAIN_OPTION: Final = re.compile(r"-[bBOqsu]+|-[WX].+")
 OPTIONS_WITH_VALUE: Final = ("-W", "-X")
 END_SECONDS: Final = 2.0
+FIXED_VARIABLES: Final = {"PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0", "AIOKAFKA_NO_EXTENSIONS": "1"}
+"""The C extension of aiokafka would stamp records with the real clock."""
 
 
 class ProcessSettings(NamedTuple):
@@ -86,7 +88,7 @@ class PythonLauncher:
 
     def __init__(self, application: Application) -> None:
         python, self._program_index = split_command(application.command)
-        environment = {**os.environ, **application.environment, "PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0"}
+        environment = {**os.environ, **application.environment, **FIXED_VARIABLES}
         self.is_warm = False
         """Whether the launcher has imported the libraries of the application."""
         self._requests, theirs = socket.socketpair()

@@ -124,6 +124,20 @@ def test_a_kill_closes_no_file_and_leaves_no_global(tmp_path, line, verdict):
     assert simulate_writer(tmp_path, line, RequestFault("kill after", Point("OffsetCommit", 1))).verdict == verdict
 
 
+def test_a_record_has_the_virtual_time(tmp_path):
+    """The launcher has not imported aiokafka when the first process begins, so that one is tried too."""
+    worker = (WORKERS / "slow_copier.py").read_text(encoding="utf-8")
+    check = """
+import time
+from aiokafka.producer.message_accumulator import BatchBuilder
+
+assert BatchBuilder(1000, 0).append(timestamp=None, key=None, value=b"").timestamp == int(time.time() * 1000)
+"""
+    (tmp_path / "worker.py").write_text(check + worker)
+    application = Application((sys.executable, str(tmp_path / "worker.py"), "right"))
+    assert simulate_application(application, task_of(), SearchOptions(), seeds=4).verdict == "holds"
+
+
 @pytest.mark.parametrize(
     ("line", "reason"),
     [
