@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
-from logproof.specs.language.rebinding import resolved
+from logproof.specs.language.lazy_names import resolved
 
 Function = Callable[..., Any]
 

@@ -6,17 +6,25 @@ arithmetic with bounds. Anywhere else they have no value, and using them is an e
 There is one exception. In declarations, a bound is true, and equal to no number, like any Python object. So
 `size or 2` is `size`. Such an answer is kept as a `Premise`, and values for which it is wrong are refused. A helper
 that compares its argument with a bound, as in `size == NODES`, asks which bound it has got, and needs no premise.
+A bound is a key of a set or a dict only in the forms that `lookups` knows.
 """
 
+import os
+import sys
 from collections.abc import Callable, Mapping
 from copy import copy
 from dataclasses import dataclass, field
+from enum import Enum
 from inspect import CO_OPTIMIZED, currentframe
+from numbers import Number
+from pathlib import Path
 from types import FrameType
 from typing import NamedTuple, cast
 
-from logproof.specs.language.lookups import looked_up_among
+from logproof.specs.language.lookups import UnknownLookup, compared_values
 
+SPECS = "logproof.specs."
+STANDARD_LIBRARY = str(Path(os.__file__).parent)
 CALL_AN_INSTANCE = "call the function of an instance instead, which logproof.specs.language.instance.at(...) gives"
 TEST_IN_A_FUNCTION = f"test it inside an action or a property, for example in a guard; or {CALL_AN_INSTANCE}"
 
@@ -66,10 +74,22 @@ class Expression:
     __ge__ = _has_no_value
 
     def __hash__(self) -> int:
-        if is_called_by_declaration(self):
-            for number in sorted(looked_up_among(calling_frame())):
-                self._assume_different(number)
+        if is_called_by_declaration():
+            try:
+                self._assume_absent(compared_values(calling_frame()))
+            except UnknownLookup:
+                file, line = place_of_declaration()
+                raise SpecError(
+                    f"{file}:{line}: {self} is a key of a set or a dict, but has no value here: {TEST_IN_A_FUNCTION}"
+                ) from None
         return object.__hash__(self)
+
+    def _assume_absent(self, keys: list[object]) -> None:
+        for key in keys:
+            if isinstance(key, Number | Expression) and key is not self:
+                self._assume_different(cast("Operand", key))
+            elif not (key is self or key is None or isinstance(key, str | bytes | Enum)):
+                raise UnknownLookup
 
     def __bool__(self) -> bool:
         self._assume_different(0)
@@ -77,15 +97,15 @@ class Expression:
 
     def __eq__(self, other: object) -> bool:
         """Outside the declarations of a spec, a comparison of two expressions asks whether they are the same one."""
-        is_declared = isinstance(other, Expression) and other is not self and is_called_by_declaration(self)
+        is_declared = isinstance(other, Expression) and other is not self and is_called_by_declaration()
         if is_declared and asks_which_bound(self, other):
             cast("Bound", self).told_apart_from.setdefault(cast("Bound", other).name, place_of_declaration())
-        elif is_declared or isinstance(other, int | float):
+        elif is_declared or isinstance(other, Number):
             self._assume_different(cast("Operand", other))
         return self is other
 
     def _assume_different(self, other: Operand) -> None:
-        if isinstance(self, Bound) and not isinstance(other, Expression) and other < self.low:
+        if isinstance(self, Bound) and isinstance(other, int | float) and other < self.low:
             return
         if is_called_with_state():
             self._has_no_value()
@@ -235,11 +255,11 @@ def ablation(name: str, doc: str, *expects: Expect) -> bool:
 
 
 def calling_frame() -> FrameType:
-    """The innermost frame outside this module."""
+    """The innermost frame outside this module and the standard library."""
     frame = currentframe()
-    while frame is not None and frame.f_code.co_filename == __file__:
-        frame = frame.f_back
     assert frame is not None
+    while frame.f_back is not None and (frame.f_code.co_filename == __file__ or is_pythons_own(frame)):
+        frame = frame.f_back
     return frame
 
 
@@ -253,16 +273,22 @@ def is_called_by_function() -> bool:
     return bool(calling_frame().f_code.co_flags & CO_OPTIMIZED)
 
 
-def is_called_by_declaration(expression: Expression) -> bool:
-    """Whether the caller is the body of a module or class, or a user's function that a module with the bounds calls."""
-    frame = calling_frame()
-    if not is_called_by_function():
-        return True
-    while frame.f_code.co_flags & CO_OPTIMIZED:
-        if frame.f_back is None or frame.f_globals.get("__name__", "").startswith("logproof."):
-            return False
-        frame = frame.f_back
-    return any(value is bound for value in frame.f_globals.values() for bound in expression.bounds)
+def is_called_by_declaration() -> bool:
+    """Whether the caller is the body of a module or class, or any function but one of logproof's engines."""
+    module = module_of(calling_frame())
+    is_included_spec = module.startswith(SPECS) and not module.startswith(f"{SPECS}language")
+    is_engine = module.startswith("logproof.") and not is_included_spec
+    return not (is_engine and is_called_by_function())
+
+
+def is_pythons_own(frame: FrameType) -> bool:
+    """A user's file may have the name of a module of the standard library, such as `queue.py`."""
+    is_in_its_folder = frame.f_code.co_filename.startswith((STANDARD_LIBRARY, "<frozen "))
+    return is_in_its_folder and module_of(frame).partition(".")[0] in sys.stdlib_module_names
+
+
+def module_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__", ""))
 
 
 def asks_which_bound(*sides: object) -> bool:

@@ -1,40 +1,114 @@
-"""Finds the numbers among which a line of a spec looks a bound up, as in `size in {1, 2}` or `{3: 2}.get(size)`.
+"""Finds the values among which a line of a spec looks a bound up, as in `size in {1, 2}` or `{3: 2}.get(size)`.
 
-A set or a dict asks only for the hash of the bound, so the bound can't see the numbers to which it is compared.
+A set or a dict asks only for the hash of the bound, so the bound can't see the numbers to which it is compared. They
+are read from the syntax tree of the line instead. Only the forms and the types of tables that are named here are
+understood, since any other one might compare the bound with a number that nobody has seen.
 """
 
-import dis
-from collections import ChainMap
-from types import FrameType
+import ast
+import linecache
+from collections import ChainMap, Counter, OrderedDict, defaultdict
+from collections.abc import Iterable, Iterator
+from functools import cache, lru_cache
+from inspect import getattr_static
+from itertools import islice
+from types import FrameType, MappingProxyType
+from typing import Any, Final
+
+from logproof.specs.language.lazy_names import MISSING, resolved
+
+TABLES: Final = frozenset(
+    {dict, frozendict, set, frozenset, defaultdict, OrderedDict, Counter, ChainMap, MappingProxyType, type({}.keys())}
+)
+"""Only these very classes count, because a subclass may look for other keys than it lists."""
+CACHED_FUNCTION: Final = type(cache(len))
 
 
-def looked_up_among(frame: FrameType) -> set[int]:
-    """The numbers in the tables and constants of the expression that a frame is evaluating, if that is a lookup."""
-    instructions = list(dis.get_instructions(frame.f_code))
-    current = next(one for one in reversed(instructions) if one.offset <= frame.f_lasti)
-    parts = [one for one in instructions if is_within(one.positions, current.positions)]
-    if current.opname != "CONTAINS_OP":
-        gets = [index for index, one in enumerate(parts) if "LOAD" in one.opname and one.argval == "get"]
-        parts = parts[: max(gets, default=0)]  # the table comes before `get`, and the default value after it
-        parts = without_values(parts)
-    names = ChainMap(dict(frame.f_locals), frame.f_globals)
-    values = [one.argval if "CONST" in one.opname or "INT" in one.opname else names.get(one.argrepr) for one in parts]
-    tables = [value if isinstance(value, set | frozenset | dict | tuple) else (value,) for value in values]
-    return {number for table in tables for number in table if isinstance(number, int)}
+class UnknownLookup(Exception):
+    """The line does something with the hash that is not understood."""
 
 
-def without_values(table: list[dis.Instruction]) -> list[dis.Instruction]:
-    """The instructions for the keys, if these make a dict of plain keys and values. Otherwise all of them."""
-    match table:
-        case [*_, keys, last] if last.opname == "BUILD_CONST_KEY_MAP":
-            return [keys]
-        case [*entries, last] if last.opname == "BUILD_MAP" and len(entries) == 2 * last.argval:
-            return entries[::2]
-    return table
+def compared_values(frame: FrameType) -> list[object]:
+    """All keys that take part in the lookup that a frame is evaluating, also those within tuples.
+
+    Raises UnknownLookup.
+    """
+    names = Names(frame)
+    nodes = nodes_in("".join(linecache.getlines(frame.f_code.co_filename, frame.f_globals)))
+    position = next(islice(frame.f_code.co_positions(), frame.f_lasti // 2, None))
+    for node in nodes:
+        if isinstance(node, ast.Call) and is_at(node, position) and names.is_cached_function(node.func):
+            return []  # it only repeats a call
+        if (lookup := table_and_key(node)) is None:
+            continue
+        table, key = lookup
+        if is_at(node, position):
+            return list(flattened(names.keys_of(table)))
+        if is_at(table, position):  # the bound is a key of a table that is written on this line
+            return list(flattened([*names.keys_of(table), names.value_of(key)]))
+    raise UnknownLookup
 
 
-def is_within(inner: dis.Positions | None, outer: dis.Positions | None) -> bool:
-    if inner is None or outer is None or None in (*inner, *outer):
-        return False
-    begins_inside = (inner.lineno, inner.col_offset) >= (outer.lineno, outer.col_offset)
-    return begins_inside and (inner.end_lineno, inner.end_col_offset) <= (outer.end_lineno, outer.end_col_offset)
+@lru_cache(maxsize=8)
+def nodes_in(source: str) -> tuple[ast.expr, ...]:
+    return tuple(node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.expr))
+
+
+def is_at(node: ast.expr, position: tuple[int | None, ...]) -> bool:
+    """Whether an instruction evaluates a node. The call of a method begins on the line of the method's name."""
+    if isinstance(node, ast.Call):
+        return (node.end_lineno, node.end_col_offset) == position[1::2]
+    return (node.lineno, node.end_lineno, node.col_offset, node.end_col_offset) == position
+
+
+def table_and_key(node: ast.expr) -> tuple[ast.expr, ast.expr] | None:
+    match node:
+        case ast.Compare(key, [ast.In() | ast.NotIn()], [table]):
+            return table, key
+        case ast.Call(ast.Attribute(table, "get"), [key, *_]) | ast.Subscript(table, key, ast.Load()):
+            return table, key
+    return None
+
+
+def flattened(keys: Iterable[object]) -> Iterator[object]:
+    for key in keys:
+        if isinstance(key, tuple | frozenset):
+            yield from flattened(key)
+        else:
+            yield key
+
+
+class Names:
+    """Gives the values of plain expressions in a frame, without running any of the user's code."""
+
+    def __init__(self, frame: FrameType) -> None:
+        self._values = ChainMap(dict(frame.f_locals), frame.f_globals, frame.f_builtins)
+
+    def is_cached_function(self, node: ast.expr) -> bool:
+        try:
+            return type(self.value_of(node)) is CACHED_FUNCTION
+        except UnknownLookup:
+            return False
+
+    def keys_of(self, table: ast.expr) -> list[object]:
+        match table:
+            case ast.Set(keys) | ast.Dict(keys):
+                return [self.value_of(key) for key in keys]
+        value = self.value_of(table)
+        if type(value) not in TABLES:
+            raise UnknownLookup
+        return list(value)
+
+    def value_of(self, node: ast.expr | None) -> Any:
+        match node:
+            case ast.Constant(value):
+                return value
+            case ast.UnaryOp(ast.USub(), ast.Constant(int(value))):
+                return -value
+            case ast.Tuple(items):
+                return tuple(map(self.value_of, items))
+            case ast.Name(name) if name in self._values:
+                return resolved(self._values[name])
+            case ast.Attribute(owner, name):
+                return resolved(getattr_static(self.value_of(owner), name, MISSING))  # a property is not run
+        raise UnknownLookup

@@ -10,32 +10,29 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from enum import Enum, EnumType
 from functools import lru_cache
-from opcode import EXTENDED_ARG, opmap, opname
-from types import CellType, CodeType, FunctionType, LazyImportType, ModuleType
+from opcode import EXTENDED_ARG, hasfree, hasname, opmap, opname
+from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Final
 lazy from difflib import get_close_matches
 
 from logproof.specs.language.constants import SpecError
+from logproof.specs.language.lazy_names import MISSING, resolved
 from logproof.specs.language.operators import BUILT_IN
 
 ValueLookup = Callable[[object], object]
 """Gives the value for a name of a module."""
-MISSING: Final = object()
-"""Stands for a name that has no value."""
 CACHE: Final = opmap["CACHE"]
+READS_OF_GLOBALS: Final = frozenset({"LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS"})
+READS_OF_CELLS: Final = frozenset({"LOAD_DEREF", "LOAD_FROM_DICT_OR_DEREF"})
+UNKNOWN_OPERATIONS: Final = frozenset(opname[operation] for operation in (*hasname, *hasfree)).difference(
+    READS_OF_GLOBALS,
+    READS_OF_CELLS,
+    ("LOAD_GLOBAL", "LOAD_ATTR", "LOAD_SUPER_ATTR", "IMPORT_NAME", "IMPORT_FROM", "MAKE_CELL"),
+    (f"{verb}_{place}" for verb in ("STORE", "DELETE") for place in ("ATTR", "GLOBAL", "NAME", "DEREF")),
+)
+"""The operations on names that a later Python has added. Nobody knows whether they read a bound."""
 NAMESPACES = (ModuleType, EnumType, Enum)
 """What has constants as its attributes. A member of an enum has `value`."""
-
-
-def resolved(value: object) -> object:
-    """What an entry of a module's dict stands for. That of a `lazy import` is a stand-in until its first use.
-
-    If the import fails, the result is MISSING.
-    """
-    try:
-        return value.resolve() if isinstance(value, LazyImportType) else value
-    except ImportError:
-        return MISSING
 
 
 def outer_value(function: FunctionType, name: str) -> object:
@@ -85,12 +82,14 @@ def names_read(code: CodeType) -> tuple[tuple[str, ...], ...]:
     for kind, argument in instructions_of(code):
         if follows_a_name and kind == "LOAD_ATTR":
             names[-1] += (code.co_names[argument >> 1],)
-        elif kind in ("LOAD_GLOBAL", "LOAD_NAME"):
+        elif kind == "LOAD_GLOBAL" or kind in READS_OF_GLOBALS:
             names.append((code.co_names[argument >> 1 if kind == "LOAD_GLOBAL" else argument],))
             follows_a_name = True
-        elif kind == "LOAD_DEREF" and variables[argument] in code.co_freevars:
+        elif kind in READS_OF_CELLS and variables[argument] in code.co_freevars:
             names.append((variables[argument],))
             follows_a_name = True
+        elif kind in UNKNOWN_OPERATIONS:
+            raise SpecError(f"{code.co_filename}:{code.co_firstlineno}: logproof does not know Python's {kind} yet")
         else:
             follows_a_name = False
         if kind == "LOAD_CONST" and isinstance(inner := code.co_consts[argument], CodeType):

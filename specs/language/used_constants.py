@@ -10,7 +10,8 @@ from types import FunctionType, ModuleType
 
 from logproof.specs.language.constants import Ablation, Bound, Expression, SpecError
 from logproof.specs.language.fields import FieldType, Record
-from logproof.specs.language.rebinding import is_from_python, names_read, resolved
+from logproof.specs.language.lazy_names import resolved
+from logproof.specs.language.rebinding import is_from_python, names_read
 
 
 class UsedConstants:

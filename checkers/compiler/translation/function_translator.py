@@ -38,7 +38,8 @@ from logproof.specs.language import Bound, SpecError, copy_of, enabled, members_
 from logproof.specs.language.elements import element_domains
 from logproof.specs.language.indexes import written_from_end
 from logproof.specs.language.instance import action_parameters
-from logproof.specs.language.rebinding import MISSING, is_from_python, no_attribute
+from logproof.specs.language.lazy_names import MISSING
+from logproof.specs.language.rebinding import is_from_python, no_attribute
 from logproof.specs.language.schema import is_record
 from logproof.specs.language.tables import is_table
 

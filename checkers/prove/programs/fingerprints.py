@@ -24,7 +24,8 @@ from logproof.checkers.compiler.bytecode import codes_in
 from logproof.checkers.compiler.code_text import text_of_code
 from logproof.checkers.prove.programs.variables import require_constant
 from logproof.checkers.prove.translation.shapes import Unsupported
-from logproof.specs.language.rebinding import MISSING, names_read, outer_value
+from logproof.specs.language.lazy_names import MISSING
+from logproof.specs.language.rebinding import names_read, outer_value
 
 DIGITS: Final = 12
 PLAIN_TYPES: Final = (type(None), bool, int, float, str, bytes)

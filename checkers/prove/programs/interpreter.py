@@ -28,7 +28,8 @@ from logproof.checkers.prove.programs.scalars import (
 )
 from logproof.checkers.prove.programs.variables import require_constant
 from logproof.checkers.prove.translation.shapes import Unsupported
-from logproof.specs.language.rebinding import MISSING, outer_value
+from logproof.specs.language.lazy_names import MISSING
+from logproof.specs.language.rebinding import outer_value
 
 LoopKey = tuple[Callable[..., object], int]
 """A function, and the number of one of its loops, counted from 0 in the order in which they begin."""

@@ -14,7 +14,7 @@ from logproof.systems.assignors.plain_function import GroupMember, Pair
 
 ATOMS: Final = frozenset({type(None), bool, int, float, str, bytes, range, SymbolicInt, SymbolicBool})
 COLLECTIONS: Final = frozenset({tuple, list, set, frozenset, Pair})
-MAPPINGS: Final = frozenset({dict, OrderedDict, Counter})
+MAPPINGS: Final = frozenset({dict, frozendict, OrderedDict, Counter})
 """Only these very classes count, because a subclass can override any operator."""
 
 
@@ -37,7 +37,7 @@ def contents_of(value: object) -> Iterable[object] | None:
     """The values in a plain value. None if it is not plain."""
     if type(value) in ATOMS:
         return ()
-    if isinstance(value, dict) and type(value) in MAPPINGS:
+    if isinstance(value, dict | frozendict) and type(value) in MAPPINGS:
         return (*value.keys(), *value.values(), *getattr(value, "__dict__", {}).values())
     if isinstance(value, Iterable) and type(value) in COLLECTIONS:
         return value

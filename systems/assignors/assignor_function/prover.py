@@ -36,8 +36,9 @@ from logproof.systems.assignors.assignor_function.any_partitions import (
     with_ranges,
     witness_range,
 )
+from logproof.systems.assignors.assignor_function.known_code import unknown_construct
+from logproof.systems.assignors.assignor_function.named_numbers import numbers_in
 from logproof.systems.assignors.assignor_function.partition_loops import LoopNames, independent_ranges
-from logproof.systems.assignors.assignor_function.reachable_code import numbers_in, reflective_place
 from logproof.systems.assignors.plain_function import PlainFunction
 
 SIZES: Final = ((2, (1,)), (2, (2,)), (2, (1, 1)), (3, (2,)), (3, (3, 3)), (4, (3, 3)))
@@ -243,8 +244,8 @@ class FunctionProver:
 
     def _refuse_reflection(self) -> None:
         """Raise Unsupported if the function, or code that it can reach, could tell a symbolic number apart."""
-        if place := reflective_place(self._plain.function):
-            raise Unsupported(f"{place} tests a type or identity, or catches errors, which differ for unknown numbers")
+        if construct := unknown_construct(self._plain.function):
+            raise Unsupported(f"{construct}, which may treat an unknown number differently from an int")
 
     def _place_of(self, error: BaseException) -> str:
         lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.filename == self._file]

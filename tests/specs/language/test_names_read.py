@@ -2,6 +2,7 @@
 
 import dis
 import inspect
+import re
 from types import CodeType
 
 import pytest
@@ -16,11 +17,12 @@ MANY_NAMES = f"def many(a): return lambda: a.b + {' + '.join(f'name_{n}.part_{n}
 
 def names_by_dis(code):
     names, follows_a_name = [], False
+    free = code.co_freevars
     for instruction in dis.get_instructions(code):
         kind, name = instruction.opname, instruction.argval
         if follows_a_name and kind == "LOAD_ATTR":
             names[-1] += (name,)
-        elif kind in ("LOAD_GLOBAL", "LOAD_NAME") or (kind == "LOAD_DEREF" and name in code.co_freevars):
+        elif re.fullmatch("LOAD.*_(GLOBALS?|NAME)", kind) or (re.fullmatch("LOAD.*_DEREF", kind) and name in free):
             names.append((name,))
             follows_a_name = True
         elif kind != "EXTENDED_ARG":

@@ -11,8 +11,11 @@ from logproof.specs.language.instance import at
 
 MODULE = """
 from logproof import Int, Record, Spec, ablation, action, bound
+import runpy, types
 A = bound("a", 3, low=0, high=5, doc="a")
 B = bound("b", 4, low=1, high=5, doc="b")
+other = types.SimpleNamespace(**runpy.run_path(__file__.replace('top.py', 'other.py')))
+frozen = frozendict({4: 1})
 BUG = ablation("bug", "A bug.")
 def default(size=None):
     return size or 2
@@ -31,9 +34,27 @@ def initial(s):
     s.end = 0
 SPEC = Spec("log", "A log.", State, initial, (append,), invariants=(within,))
 """
+OTHER = """
+from collections import ChainMap, Counter, UserDict
+from fractions import Fraction
+from functools import cache
+TABLE = {4: 1}
+CHAINED = ChainMap({}, TABLE)
+class Sizes:
+    TABLE = frozendict(TABLE)
+    @property
+    def table(self):
+        return TABLE
+def look_up(size):
+    return TABLE.get(size)
+@cache
+def same(size):
+    return size
+"""
 
 
 def spec_with(test, folder):
+    (folder / "other.py").write_text(OTHER)
     (folder / "top.py").write_text(MODULE.replace("TEST", test))
     return runpy.run_path(str(folder / "top.py"))["SPEC"]
 
@@ -52,18 +73,52 @@ def spec_with(test, folder):
         ("{1: 7}.get(A)", 1),
         ("(lambda table: A not in table)({4: 0})", 4),
         ("(lambda a, b: a == b)(A, B)", 4),
+        ("frozen.get(A, A)", 4),
+        ("A in other.TABLE", 4),
+        ("other.Sizes.TABLE.get(A)", 4),
+        ("other.look_up(A)", 4),
+        ("(A, 'x') in {(4, 'x')}", 4),
+        ("A in {4.0}", 4),
+        ("A == other.Fraction(4)", 4),
+        ("4 in {A}", 4),
+        ("{B: 7}.get(A)", 4),
+        ("other.CHAINED.get(A)", 4),
     ],
 )
 def test_a_test_of_a_bound_refuses_the_values_for_which_it_was_wrong(test, wrong, tmp_path):
     spec = spec_with(test, tmp_path)
     assert at(spec, a=2).bounds == {"a": 2, "b": 4}
-    with pytest.raises(SpecError, match=r"top.py:[78]: .* has no value here: test it inside an action"):
+    with pytest.raises(SpecError, match=r"(top.py:1[01]|other.py:13): .* has no value here: test it inside an action"):
         at(spec, a=wrong)
 
 
 @pytest.mark.parametrize("helper", ["size == A", "A != size", "size in (A, A + 1)[:1]", "[A, B].index(size)"])
 def test_a_helper_may_ask_which_bound_it_has_got(helper, tmp_path):
     assert at(spec_with(f"(lambda size: {helper})(B)", tmp_path), a=4).bounds == {"a": 4, "b": 4}
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        "{A: 1}",
+        "len({A, 4})",
+        "other.Counter([A, 4])",
+        "other.UserDict({4: 1}).get(A)",
+        "other.Sizes().table.get(A)",
+        "dict(other.TABLE).get(A)",
+        "other.TABLE.setdefault(A, 1)",
+        "[other.TABLE][0].get(A)",
+        "{4}.isdisjoint([A])",
+        "{A: 1}.get(2 + 2)",
+    ],
+)
+def test_any_other_use_of_a_bound_as_a_key_is_refused(use, tmp_path):
+    with pytest.raises(SpecError, match=r"top.py:11: a is a key of a set or a dict, but has no value here"):
+        spec_with(use, tmp_path)
+
+
+def test_a_cached_helper_may_take_a_bound(tmp_path):
+    assert at(spec_with("other.same(A)", tmp_path), a=4).bounds == {"a": 4, "b": 4}
 
 
 def test_a_bound_may_be_the_key_of_a_table(tmp_path):

@@ -10,9 +10,9 @@ import z3
 from logproof.checkers.assignors.promises import BALANCES, RULES, Rebalance
 from logproof.checkers.assignors.quality import ownership_faults
 from logproof.systems.assignors.assignor_function.any_balance import progressions
+from logproof.systems.assignors.assignor_function.known_code import unknown_construct
 from logproof.systems.assignors.assignor_function.partition_loops import independent_ranges
 from logproof.systems.assignors.assignor_function.prover import FunctionProver
-from logproof.systems.assignors.assignor_function.reachable_code import reflective_place
 from logproof.systems.assignors.plain_function import PlainFunction
 from tests.checkers.assignors import functions
 from tests.systems.assignors.assignor_function import effects
@@ -81,7 +81,7 @@ def test_a_comprehension_that_unpacks_is_not_run_once(creation, added, lines):
 
 
 def test_a_helper_that_is_imported_lazily_is_read_before_its_first_use():
-    assert reflective_place(checks_types_lazily).startswith("functions.py:")
+    assert unknown_construct(checks_types_lazily).startswith("functions.py:")
 
 
 def test_balance_is_proved_for_any_number_of_partitions():
