@@ -19,6 +19,8 @@ from logproof.checkers.host.begun import End, Judges, collecting, conclude
 
 FAILED: Final = pytest.StashKey[bool]()
 """Whether a test or its setup has failed."""
+IN_BODY: Final = pytest.StashKey[bool]()
+"""Whether the function of a test is running. A report that is made meanwhile is that of a subtest."""
 FAILS_LATE: Final = "logproof_fails_late"
 """The attribute that marks the report of such a teardown. xdist hands it on."""
 
@@ -71,9 +73,13 @@ class EndOfTest:
             judges.clear()
 
     @pytest.hookimpl(wrapper=True, trylast=True)
-    def pytest_runtest_call(self) -> Generator[None]:
+    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None]:
         __tracebackhide__ = True
-        yield
+        item.stash[IN_BODY] = True
+        try:
+            yield
+        finally:
+            del item.stash[IN_BODY]
         own_end = End.OF_THE_BODY if self._has_teardown else End.OF_ALL
         for fixture, judges in list(self._of_fixtures.items()):
             conclude(judges, own_end if fixture.scope == "function" else End.OF_ONE_USER)
@@ -106,6 +112,8 @@ class EndOfTest:
         report = yield
         if report.failed:
             item.stash[FAILED] = True
+        if IN_BODY in item.stash:  # whatever has become of a subtest, the test goes on
+            return report
         if call.when == "teardown":
             if report.failed and self._has_passed and call.excinfo is not None and is_verdict(call.excinfo.value):
                 setattr(report, FAILS_LATE, True)

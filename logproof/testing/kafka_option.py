@@ -7,6 +7,7 @@ import pytest
 
 from logproof.checkers.results.printable import printable
 from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
+from logproof.testing.end_of_test import IN_BODY
 from logproof.testing.plugin_names import option_of
 
 HAS_KAFKA: Final = pytest.StashKey[bool]()
@@ -32,6 +33,8 @@ class KafkaTally:
         self, item: pytest.Item, call: pytest.CallInfo[None]
     ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         report = yield
+        if IN_BODY in item.stash:
+            return report
         if report.skipped and not hasattr(report, "wasxfail"):
             is_refused = NotOnKafka.PREFIX in str(report.longrepr)
             if is_refused or self._has_option:

@@ -24,6 +24,7 @@ STORIES = {
         "test_broken_calls_after_saving": "never checked",
         "test_steps_after_the_check": "does not allow trace:2",
         "test_broken_fault_of_a_shared_cluster": "no Produce came",
+        "test_fault_before_a_subtest": "no Produce came",
     },
     "virtual_time": {
         "test_broken_exception_without_nodes": "may_raise=KeyError(?s:.*)Seed 0 fails",

@@ -108,3 +108,12 @@ def test_right_to_skip_with_a_planned_fault(own_cluster):
 
 def test_right_after_the_faults_of_other_tests(own_cluster):
     own_cluster.create_topic("orders")
+
+
+@pytest.mark.parametrize("leave", [pytest.skip, pytest.xfail])
+@pytest.mark.parametrize("is_planned", [True, False], ids=["broken", "right"])
+def test_fault_before_a_subtest(kafka_cluster, subtests, leave, is_planned):
+    if is_planned:
+        kafka_cluster.lose_next_response("Produce")
+    with subtests.test():
+        leave("the test goes on")
