@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, Final
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.host.memory.changes import Memory
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import Action, AnyOf, Every, Leader, Target, Timed, Timeline
 from logproof.checkers.simulator.faults.hold_message import HoldMessage
@@ -24,7 +25,6 @@ from logproof.systems.nodes.connections import Hold, Message, Router
 from logproof.systems.nodes.crash_points import CrashPoints
 from logproof.systems.nodes.disks import Disks
 from logproof.systems.nodes.group_plans import Group
-from logproof.systems.nodes.memory import Memory
 from logproof.systems.nodes.process import PROCESS, Node, Process, process_of
 
 FAULTS: Final = (Kill, Pause, Isolate, SplitNetwork, Network, HoldMessage)

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, Literal
 
+lazy from logproof.checkers.host.memory.changes import Memory
 lazy from logproof.checkers.simulator.run import Role
-lazy from logproof.systems.nodes.memory import Memory
 
 
 class Crash(BaseException):

@@ -1,9 +1,10 @@
-"""Notices state that a node keeps where no crash resets it. A test that restarts such a node has no verdict.
+"""Notices state that a program keeps where neither a restart nor a new object resets it.
 
 That is in the globals, class attributes and default arguments that its code names, and in objects of the user's classes
-that are older than its process. A plain list or dict in a variable of the test may change: that is how a test observes.
+that are older than the program. A plain list or dict in a variable of the test may change: that is how a test observes.
 """
 
+import sys
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from functools import cached_property, partial
@@ -11,8 +12,7 @@ from inspect import getattr_static, signature
 from types import CodeType, FunctionType, LazyImportType, MappingProxyType, MethodType, ModuleType
 from typing import Any, Final, NamedTuple
 
-from logproof.checkers.host.places import is_users
-from logproof.systems.nodes.contents import (
+from logproof.checkers.host.memory.contents import (
     attributes_of,
     content_of,
     is_special,
@@ -21,7 +21,8 @@ from logproof.systems.nodes.contents import (
     items_of,
     parts_of,
 )
-from logproof.systems.nodes.late_imports import modules_imported_by, value_in
+from logproof.checkers.host.memory.late_imports import modules_imported_by, value_in
+from logproof.checkers.host.places import is_users
 
 CODE: Final = (type, FunctionType, ModuleType, LazyImportType)
 
@@ -34,7 +35,7 @@ class Namespace(NamedTuple):
 
 
 class Memory:
-    """What the program of a node can reach, as it is before that program runs for the first time."""
+    """What a function or a class can reach, as it is before it runs for the first time."""
 
     def __init__(self, main: object, keeps: Collection[str]) -> None:
         """`keeps` has what may change. Each of `Broker.log`, `Broker` and `log` names the variable `Broker.log`."""
@@ -65,6 +66,8 @@ class Reach:
         self._seen: dict[int, object] = {}
         self._keys: set[tuple[str, str]] = set()
         self._of_the_test = [main]
+        self._package = package_of(main)
+        """Its code is followed even if it is installed, as under tox."""
         self._in_variables: list[object] = []
         """A change of one of these shows in the variable that has it."""
         while waiting := self._in_variables or self._of_the_test:
@@ -89,7 +92,7 @@ class Reach:
                 waiting.append(value.func)
             case FunctionType():
                 self._follow_function(value)
-            case type() if is_users_class(value):
+            case type() if is_users_class(value) or self._is_in_package(value):
                 waiting += type(value), *value.__bases__
                 self._take(value.__name__, partial(vars, value), vars(value))
             case _ if waiting is self._of_the_test and is_users_class(type(value)) and not is_test_class(type(value)):
@@ -100,9 +103,13 @@ class Reach:
             case _:
                 waiting += type(value), *parts_of(value)
 
+    def _is_in_package(self, code: type | FunctionType) -> bool:
+        return package_of(code) == self._package and self._package not in ("logproof", *sys.stdlib_module_names)
+
     def _follow_function(self, function: FunctionType) -> None:
         code = function.__code__
-        if not is_users(code.co_filename, function.__globals__.get("__name__", "")):
+        module = function.__globals__.get("__name__", "")
+        if not is_users(code.co_filename, module) and not self._is_in_package(function):
             return
         made = made_by_factory(function)
         self._of_the_test += (value for name, value in closure_of(function).items() if name not in made)
@@ -110,7 +117,7 @@ class Reach:
         parameters = reversed(code.co_varnames[: code.co_argcount])
         defaults = dict(zip(parameters, reversed(function.__defaults__ or ()), strict=False))
         defaults |= function.__kwdefaults__ or {}
-        if "<locals>" in code.co_qualname:  # as in `lambda node, replies=replies:`
+        if code.co_qualname.rpartition(".")[0].endswith("<locals>"):  # as in `lambda node, replies=replies:`
             self._of_the_test += defaults.values()
         else:
             self._take(code.co_qualname, defaults.copy, defaults)
@@ -130,6 +137,10 @@ class Reach:
         self._keys.update((owner, key) for key in new_keys)
         if new_keys:
             self.namespaces.append(Namespace(owner, read_new_keys))
+
+
+def package_of(code: object) -> str:
+    return str(getattr(code, "__module__", "builtins")).partition(".")[0]
 
 
 def closure_of(function: FunctionType) -> dict[str, object]:

@@ -4,20 +4,28 @@ import asyncio
 import gc
 import sys
 from collections import deque
-from collections.abc import MutableMapping, MutableSequence, MutableSet
+from collections.abc import Buffer, Collection, Iterator
 from contextvars import ContextVar
 from functools import cache, cached_property
 from inspect import getattr_static
 from io import BytesIO, StringIO
 from itertools import count
-from queue import Queue
-from types import ModuleType, SimpleNamespace
-from typing import Final, TypeIs
+from operator import length_hint
+from threading import Thread
+from types import BuiltinFunctionType, CodeType, CoroutineType, FrameType, FunctionType, MethodType, ModuleType
+from typing import Any, Final, TypeIs
 
 from logproof.checkers.host.places import is_users
 
-MUTABLE: Final = (MutableMapping, MutableSequence, MutableSet, SimpleNamespace, Queue, asyncio.Queue)
-"""The objects of libraries whose attributes count. Those of others, such as loggers, change without being state."""
+STATELESS_MODULES: Final = frozenset({
+    "_thread", "_asyncio", "_io", "argparse", "concurrent", "logging", "selectors", "socket", "ssl",
+    "typing", "weakref",
+})  # fmt: skip
+"""The objects of these modules change without being state. Those of Python's other modules count."""
+STATELESS: Final = (
+    type, ModuleType, FunctionType, BuiltinFunctionType, MethodType, CodeType, FrameType, CoroutineType, Thread,
+    asyncio.AbstractEventLoop, asyncio.AbstractServer, asyncio.BaseTransport, asyncio.Lock, asyncio.Handle,
+)  # fmt: skip
 CACHED_FUNCTION: Final = type(cache(int))
 
 
@@ -38,33 +46,50 @@ def is_users_class(kind: type) -> bool:
     return is_users_module(sys.modules.get(kind.__module__))
 
 
+def is_value(value: object) -> bool:
+    """Whether an object is compared by what it is, and so never changes, as a date or a path."""
+    return type(value).__hash__ not in (None, object.__hash__)
+
+
+def has_parts(value: object) -> bool:
+    """Whether the parts of an object count. Of other libraries, only those of collections do."""
+    module = str(type(value).__module__).partition(".")[0]
+    if isinstance(value, STATELESS):
+        return False
+    if is_users_class(type(value)) or isinstance(value, Collection | ContextVar):
+        return True
+    return module in sys.stdlib_module_names and module not in STATELESS_MODULES and not is_value(value)
+
+
 def may_have_state(value: object) -> bool:
     """A cache of other values only saves time."""
-    return isinstance(value, MUTABLE) or (
-        is_users_class(type(value)) and type(value).__hash__ in (None, object.__hash__)
-    )
+    return has_parts(value) and not is_value(value)
 
 
 def items_of(value: object) -> list[object]:
-    """What one of Python's own containers has."""
-    if isinstance(value, dict):
-        return [*dict.keys(value), *dict.values(value)]
+    """What an object without attributes has, such as a container, an iterator, or a context variable with a default."""
+    if isinstance(value, dict | frozendict):
+        return [*value.keys(), *value.values()]
     if isinstance(value, list | tuple | set | frozenset | deque):
         return list(value)
-    if isinstance(value, ContextVar):
-        return gc.get_referents(value)  # its default
     if isinstance(value, CACHED_FUNCTION):
-        referents = [one for one in gc.get_referents(value) if one is not vars(value)]
-        results = next((one for one in referents if type(one) is dict), {})
-        if value.cache_parameters()["maxsize"] is not None:  # it has links there, and names its results itself
-            return [one for one in referents if one is not results and may_have_state(one)]
-        return list(filter(may_have_state, results.values()))
-    return []
+        return cached_results(value)
+    if not has_parts(value) or is_users_class(type(value)) or hasattr(value, "__dict__"):
+        return []
+    return [*gc.get_referents(value), length_hint(value) if isinstance(value, Iterator) else 0]
+
+
+def cached_results(function: Any) -> list[object]:
+    referents = [one for one in gc.get_referents(function) if one is not vars(function)]
+    results = next((one for one in referents if type(one) is dict), {})
+    if function.cache_parameters()["maxsize"] is not None:  # it has links there, and names its results itself
+        return [one for one in referents if one is not results and may_have_state(one)]
+    return list(filter(may_have_state, results.values()))
 
 
 def attributes_of(value: object) -> dict[str, object]:
     """Those in the `__dict__` and in the slots of an object that can have state."""
-    if not (is_users_class(type(value)) or isinstance(value, MUTABLE)):
+    if not has_parts(value) or not (is_users_class(type(value)) or hasattr(value, "__dict__")):
         return {}
     state = object.__getstate__(value)
     spaces = (space for space in (state if isinstance(state, tuple) else (state,)) if isinstance(space, dict))
@@ -94,6 +119,10 @@ def content_of(value: object) -> list[object]:
                 content.append(repr(part))
             case BytesIO() | StringIO():
                 content.append(part.closed or part.getvalue())
+            case Buffer() if type(part).__hash__ is None:  # such as an array
+                content.append(bytes(part))
+            case _ if is_value(part) and not has_parts(part):
+                content.append(part)
             case _ if id(part) not in seen and not isinstance(part, type):
                 seen.add(id(part))
                 parts = parts_of(part)

@@ -1,22 +1,27 @@
 """State that no crash resets. Each program counts its lives somewhere; only the right ones lose the count."""
 
+import array
 import asyncio
 import collections
 import contextvars
 import enum
+import fractions
 import functools
 import importlib
 import itertools
 import logging
+import pathlib
 import sys
+import threading
+import types
 from dataclasses import dataclass, field
 
 import pytest
 
 from logproof.checkers.host.begun import NothingExamined
+from logproof.checkers.host.memory.changes import Memory
 from logproof.checkers.results.verdict import UserError
 from logproof.simulator import Kill
-from logproof.systems.nodes.memory import Memory
 
 pytestmark = pytest.mark.ignores_notes
 
@@ -91,6 +96,20 @@ class Case:
 STORE = Store()
 SESSIONS = collections.UserDict()
 CURRENT = contextvars.ContextVar("current", default=[])  # noqa: B039 - the mistake
+FROZEN = frozendict(log=[])
+VIEW = types.MappingProxyType({"log": []})
+OFFSETS = array.array("q", [0])
+IDS = iter(range(9))
+TURNS = (turn for turn in range(9))
+READY = threading.Event()
+TOTAL = fractions.Fraction(0)
+DATA = pathlib.Path("data")
+LOCK = threading.Lock()
+
+
+def add_up():
+    global TOTAL  # noqa: PLW0603 - the mistake
+    TOTAL += 1
 
 
 def append():
@@ -152,7 +171,8 @@ def observing(replies):
 
 
 def reading():
-    LOGGER.debug("%s", CONSTANTS)
+    with LOCK:
+        LOGGER.debug("%s in %s", CONSTANTS, str(DATA))
     return square(3), ~Access.READ | Access.WRITE
 
 
@@ -168,6 +188,13 @@ PROGRAMS = {
     "behind a decorator": (lambda: decorated(1), "LOG"),
     "of a metaclass": (lambda: Offsets().add(), "instances"),
     "a library's mapping": (lambda: SESSIONS.update(a=1), "SESSIONS"),
+    "in a frozendict": (lambda: FROZEN["log"].append(1), "FROZEN"),
+    "behind a view": (lambda: VIEW["log"].append(1), "VIEW"),
+    "an array": (lambda: OFFSETS.insert(0, 1), "OFFSETS"),
+    "an iterator": (lambda: next(IDS), "IDS"),
+    "a generator": (lambda: next(TURNS), "TURNS"),
+    "an event": (lambda: READY.set(), "READY"),  # noqa: PLW0108 - it must name the global
+    "another value of a library's class": (add_up, "TOTAL"),
     "a context variable": (lambda: CURRENT.get().append(1), "CURRENT"),
     "a cached result": (lambda: table().append(1), "table"),
     "in a bounded cache": (lambda: recent_table().append(1), "recent_table"),

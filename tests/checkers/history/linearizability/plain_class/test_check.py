@@ -309,10 +309,17 @@ def test_states_that_may_behave_differently_have_different_fingerprints():
 
 
 SEEN = set()
+TABLES = frozendict(seen=set())
+
+
+def remember(item):
+    TABLES["seen"].add(item)
+    return len(TABLES["seen"])
 
 
 @pytest.mark.parametrize(
-    ("function", "name"), [("in_class", "Shared.seen"), ("in_global", "the global `SEEN`"), ("in_default", "a default")]
+    ("function", "name"),
+    [("in_class", "Shared.seen"), ("in_global", "SEEN"), ("in_default", "in_default.seen"), ("in_helper", "TABLES")],
 )
 def test_shared_state_is_refused_also_if_a_second_call_changes_nothing(function, name):
     class Shared:
@@ -326,6 +333,9 @@ def test_shared_state_is_refused_also_if_a_second_call_changes_nothing(function,
             SEEN.add(item)
             return len(SEEN)
 
+        def in_helper(self, item):
+            return remember(item)
+
         def in_default(self, item, seen=set()):  # noqa: B006
             seen.add(item)
             return len(seen)
@@ -333,5 +343,5 @@ def test_shared_state_is_refused_also_if_a_second_call_changes_nothing(function,
     SEEN.clear()
     events = [{"process": 0, "f": function, "type": kind, "value": 1} for kind in ("invoke", "ok")]
     for _ in range(2):
-        with pytest.raises(UserError, match=f"changes {name}"):
+        with pytest.raises(UserError, match=rf"changes \S*{name}"):
             check_history(events, model=Shared)
