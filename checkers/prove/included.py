@@ -20,11 +20,12 @@ from logproof.checkers.prove.logic.solving import GLANCE, THOROUGH
 from logproof.checkers.prove.proof import WHOLE, NegativeControl, Proof, ProofResult, Share
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.checkers.prove.translation.shapes import is_switch
-from logproof.checkers.prove.weakening import weakened_claims
+from logproof.checkers.prove.weakening import Claimed, weakened_claims
 from logproof.checkers.results.verdict import VerdictName
+from logproof.specs.catalogue import find_spec
 from logproof.specs.catalogue.guarantees import guarantee_id
 from logproof.specs.language import Spec
-from logproof.specs.language.instance import FIXED, Instance
+from logproof.specs.language.instance import FIXED, Instance, at
 lazy from logproof.checkers.prove.diagnosis import Diagnosis
 
 HYPOTHESES: Final = Path(__file__).with_name("proofs") / "hypotheses"
@@ -138,7 +139,7 @@ class ProtocolProof:
             if outcome.hypotheses is None:
                 tell(f"open: {outcome}")
                 failed.append(outcome)
-        problems = weakened_claims(theorem.instance.spec.name, deep=deep) if is_first and not failed else []
+        problems = self._lost_claims(theorem, deep=deep) if is_first and not failed else []
         further = list(beside_induction(obligations)) if is_last else []
         problems += (f"{one.key}: not proved" for one in further if not Prover(seed=seed).follows(one, (), THOROUGH))
         verdict: VerdictName = "unknown" if problems or failed else "holds"
@@ -155,10 +156,21 @@ class ProtocolProof:
             open_obligations=tuple(outcome.obligation.key for outcome in failed),
         )
 
+    def claims(self, theorem: Theorem) -> list[Claimed]:
+        """The theorem, and the spec that checks implementations if the theorem is about a version of it for proofs."""
+        claims = [Claimed(self.name, theorem)]
+        if self.oracle is not None:
+            spec = find_spec(self.oracle.name)
+            claims.append(Claimed(spec.name, Theorem(at(spec), spec.invariants, step_properties=spec.step_properties)))
+        return claims
+
+    def _lost_claims(self, theorem: Theorem, *, deep: bool) -> list[str]:
+        return [loss for claimed in self.claims(theorem) for loss in weakened_claims(claimed, deep=deep)]
+
     def _outcomes(self, theorem: Theorem, own: Sequence[Obligation], seed: int, *, deep: bool) -> Iterator[Outcome]:
         stored = read_table(self.file)
         prover = self.prover(theorem, seed)
-        hasty = replace(prover, hints=Hints(read_table(self.cores_file), is_hasty=True))
+        hasty = replace(prover, hints=self.hints())
         check = prover.check if deep else hasty.check_after_edit
         return (check(obligation, stored.get(obligation.key)) for obligation in own)
 
@@ -212,9 +224,14 @@ class ProtocolProof:
         hypotheses = read_table(self.file).get(f"{section}: {goal}", ())
         theorem = self.theorem_of(variant).reduced_to((goal, *hypotheses))
         broken = (one for one in Obligations(theorem).of_section(section) if one.name == goal)
+        prover = Prover(hints=self.hints(is_control=True))
         return all(
-            Prover().follows_pointwise(one, hypotheses) or Prover().follows(one, hypotheses, GLANCE) for one in broken
+            prover.follows_pointwise(one, hypotheses) or prover.follows(one, hypotheses, GLANCE) for one in broken
         )
+
+    def hints(self, *, is_control: bool = False) -> Hints:
+        """The obligations and the negative controls both get these, so that a solver that proves too much shows."""
+        return Hints(read_table(self.cores_file), is_hasty=True, is_control=is_control)
 
 
 def beside_induction(obligations: Obligations) -> Iterator[Obligation]:

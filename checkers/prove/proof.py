@@ -11,6 +11,7 @@ from typing import NamedTuple, Protocol, cast
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.verdict import VerdictName, worst
+lazy from logproof.checkers.prove.stated_claims import changed_claims, with_advice
 
 SHARES_MAX = 8
 """Each share translates the whole spec or program again, so more of them would gain little."""
@@ -140,6 +141,8 @@ class Proof:
     """The proof from which it takes invariants. It holds only if that one does."""
     rests_on: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """For each guarantee, the proofs of its part and of its conditions, and those on which these rest in turn."""
+    stated_in: tuple[str, ...] = ()
+    """Of a proof about code: the modules that say what it claims. See `stated_claims`."""
 
     def with_controls_required(self, result: ProofResult) -> ProofResult:
         """A proof of several clauses is unknown unless each of them has a control of its own."""
@@ -177,12 +180,16 @@ def carry_out_share(proof: Proof, share: Share, *, deep: bool) -> ProofResult:
     """Do a share of a proof. Only `join_shares` gives a verdict on the proof."""
     started = now()
     try:
-        return proof.run(deep=deep) if share == WHOLE else cast("RunShare", proof.run)(deep=deep, share=share)
+        result = proof.run(deep=deep) if share == WHOLE else cast("RunShare", proof.run)(deep=deep, share=share)
+        is_first = share.number == 0 and share.has_obligations
+        if result.verdict == "holds" and is_first and proof.stated_in and (lost := changed_claims(proof.stated_in)):
+            return replace(result, verdict="unknown", detail="\n".join(map(with_advice, lost)))
     except Exception as error:  # noqa: BLE001 - an error here must not be taken for a verdict, nor end other proofs
         message = traceback.format_exception_only(error)[-1].strip()
         place = traceback.extract_tb(error.__traceback__)[-1]
         detail = f"the proof has failed with an error: {message} (at {place.filename}:{place.lineno}, in {place.name})"
         return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=detail)
+    return result
 
 
 def join_shares(proof: Proof, results: Sequence[ProofResult], part: Share = WHOLE) -> ProofResult:

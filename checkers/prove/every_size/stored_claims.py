@@ -50,23 +50,24 @@ class Claims:
         self.fields = [cell.path for cell in self.before.cells]
         self.formulas: dict[str, z3.BoolRef] = {}
 
-    def add_properties(self, promises: Iterable[Callable[..., bool]]) -> None:
+    def add_properties(
+        self, invariants: Iterable[Callable[..., bool]], step_properties: Iterable[Callable[..., bool]]
+    ) -> None:
         """Some safety properties, and all of liveness."""
         holds = self.symbolic.holds
-        for promise in promises:
-            states = (self.before, self.after) if promise in self.spec.step_properties else (self.before,)
-            self.formulas[promise.__name__] = holds(promise, *states)
+        self.formulas |= {promise.__name__: holds(promise, self.before) for promise in invariants}
+        self.formulas |= {promise.__name__: holds(promise, self.before, self.after) for promise in step_properties}
         for eventually in self.spec.liveness:
             is_triggered = True if eventually.trigger is None else holds(eventually.trigger, self.before)
             self.formulas[f"the goal of {eventually.name}"] = holds(eventually.goal, self.before)
             self.formulas[f"the trigger of {eventually.name}"] = z3.Not(is_triggered)
 
-    def add_steps(self, fields: Collection[str]) -> None:
-        """The states that are not initial, and for each action the pairs that are not its steps, in some fields."""
+    def add_steps(self, actions: Collection[Callable[..., bool]], fields: Collection[str]) -> None:
+        """The states that are not initial, and for some actions the pairs that are not its steps, in some fields."""
         start = self.symbolic.initial(self.before)
         is_initial = z3.And(*start.in_range, start.accepted, *self._has_values(start.values, fields))
         self.formulas["the theorem about the initial states"] = z3.Not(is_initial)
-        for action in self.symbolic.instance.actions:
+        for action in map(self.symbolic.instance.bound_action, actions):
             step = self.symbolic.step(action, self.before)
             is_step = z3.And(*step.in_range, step.enabled, *self._has_values(step.after, fields))
             self.formulas[f"the theorem about {action.name}"] = z3.Not(is_step)

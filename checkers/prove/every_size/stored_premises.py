@@ -6,7 +6,7 @@ a bound begins at a higher value. None of that is a formula about states, so it 
 Left out: a fair action that gets further steps. Its fairness then assumes more, too.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 import msgspec
@@ -35,6 +35,10 @@ class Premises(msgspec.Struct, frozen=True):
     liveness: dict[str, Liveness]
     lowest: dict[str, int]
     switches: list[str]
+    proved: list[str] = []
+    """The properties and the actions that the proof covers. Only searches check a spec's other properties."""
+    fixed: dict[str, int] = {}
+    """The bounds for which the proof covers only one value."""
 
     def losses_from(self, stored: Premises) -> Iterator[str]:
         """A sentence for each further premise. The stored formulas notice a liveness property that is gone."""
@@ -46,6 +50,15 @@ class Premises(msgspec.Struct, frozen=True):
                 if actions not in old.fairness or is_strong > old.fairness[actions]:
                     kind = "strong" if is_strong else "weak"
                     yield f"{name} claims less than it did; it now assumes {kind} fairness of {actions}"
+        yield from self._losses_of_cover(stored)
+
+    def _losses_of_cover(self, stored: Premises) -> Iterator[str]:
+        for name in stored.proved:
+            if name not in self.proved:
+                yield f"the theorem claims less than it did; it no longer covers {name}"
+        for name, value in self.fixed.items():
+            if stored.fixed.get(name) != value and name in stored.lowest:
+                yield f"the theorem claims less than it did; it now covers only {name}={value}"
         for name, low in stored.lowest.items():
             if self.lowest.get(name, low) > low:
                 yield f"the theorem claims less than it did; it no longer covers {name}={low}"
@@ -53,11 +66,13 @@ class Premises(msgspec.Struct, frozen=True):
                 yield f"the theorem claims less than it did; it no longer covers {name}=2"
 
 
-def premises_of(spec: Spec) -> Premises:
+def premises_of(spec: Spec, proved: Iterable[str], fixed: Mapping[str, int]) -> Premises:
     return Premises(
         {eventually.name: liveness_of(eventually) for eventually in spec.liveness},
         {bound.name: bound.low for bound in spec.bounds},
         [bound.name for bound in spec.bounds if is_switch(bound)],
+        sorted(proved),
+        dict(fixed),
     )
 
 

@@ -42,11 +42,15 @@ class Hints:
     The given table is never changed. `used` returns its successor, without the hints that no query has needed.
     """
 
-    def __init__(self, table: Table, *, learns: bool = False, is_hasty: bool = False) -> None:
+    def __init__(self, table: Table, *, learns: bool = False, is_hasty: bool = False, is_control: bool = False) -> None:
         """With `learns`, a query without a hint gets one, which takes as long again.
 
         With `is_hasty`, such a query gets only the attempts of `USUAL` effort.
+
+        With `is_control`, the queries are those of an injected bug, which no stored core may fit. So all clauses of a
+        query are also tried as its core, and a fault in the use of cores shows as a proof of something false.
         """
+        self.is_control = is_control
         self.is_hasty = is_hasty
         self.learns = learns
         self._table = table

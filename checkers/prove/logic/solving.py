@@ -131,7 +131,10 @@ class Query:
             hints.keep(UNPROVED, name)
             return False
         goal = name_of_clause(self.formulas[-1])
-        for hint in hints.for_goal(goal):
+        cores = hints.for_goal(goal)
+        if hints.is_control:
+            cores.append(Hint(0, frozenset(map(name_of_clause, clauses_of_all(self.formulas)))))
+        for hint in cores:
             if self._is_refuted_by(hint, hints):
                 hints.keep(goal, hint)
                 return True

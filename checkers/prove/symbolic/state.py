@@ -16,6 +16,7 @@ from logproof.checkers.prove.symbolic.cells import (
     refuse_unknown_field,
 )
 from logproof.checkers.prove.symbolic.merging import if_then_else, integer
+from logproof.checkers.prove.symbolic.paths import Infeasible
 from logproof.checkers.prove.symbolic.quantifiers import ABSENT, SymbolicIterator
 from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, bool_term
@@ -140,6 +141,8 @@ class SymbolicSequence(SymbolicRecord):
 
     def at(self, index: Any, known_index: int | None) -> Any:
         """The element at an index in range. `known_index` is what `check_index` has returned for it."""
+        if known_index is not None and known_index >= len(self.values["items"]):
+            raise Infeasible  # no count is so large, but short paths may not have been checked
         return self.values["items"].at(index, known_index)
 
     def put(self, index: Any, known_index: int | None, copies: Any, condition: z3.BoolRef | None = None) -> None:

@@ -8,6 +8,7 @@ from logproof.specs.end_to_end.transactions.spec import DEFAULTS, with_transacti
 from logproof.specs.end_to_end.transactions.without_assumptions import OF_PROTOCOLS
 from logproof.specs.language import Expect, contains
 from logproof.specs.rebalancing.classic_group_offsets.state import ABSENT, MAX_DISTURBANCES, MEMBERS, STALLED
+from logproof.specs.rebalancing.committed_offsets import READING
 from logproof.specs.transactions.atomicity import ABORTED
 
 DISTURBED_TWICE = {"members": 2, "max_disturbances": 2, "instances": 1, "max_generation": 3}
@@ -20,13 +21,13 @@ class State(end_to_end.State, state.State):
 def has_no_detours(s: State) -> bool:
     """With disturbances, a search leaves out what `classic_group_offsets` explores. The proof has all of it.
 
-    That is an eager group, a stalled or crashed member, a repeated JoinGroup, and an abort.
+    That is an eager group, a stalled or crashed member, an abort, and a repeated JoinGroup while members read.
     """
     return MAX_DISTURBANCES == 0 or (
         s.is_cooperative
         and all(consumer.state != STALLED for consumer in s.consumers)
         and all(s.consumers[m].state != ABSENT for m in range(MEMBERS) if contains(s.group.members, m))
-        and not any(request.is_sent for request in s.late_requests)
+        and (READING == 0 or not any(request.is_sent for request in s.late_requests))
         and all(transaction.outcome != ABORTED for transaction in s.transactions)
     )
 

@@ -6,13 +6,16 @@ from dataclasses import replace
 import pytest
 
 from logproof.checkers.explore.property_parts.parts import parts_of
-from logproof.checkers.prove import weakening
-from logproof.checkers.prove.catalogue import find_proofs
+from logproof.checkers.prove import stated_claims, weakening
+from logproof.checkers.prove.catalogue import find_proofs, proofs
+from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.every_size.stored_claims import Claims, StoredClaims, read_claims
-from logproof.checkers.prove.weakening import INCLUDED, claims_file, lost_claims, own_properties
+from logproof.checkers.prove.proof import CONTROLS, carry_out
+from logproof.checkers.prove.weakening import claims_file, lost_claims
 from logproof.specs.catalogue import find_spec
 from logproof.specs.end_to_end.transactions import state as transaction_state
 from logproof.specs.language import Fairness, action
+from logproof.specs.language.instance import at
 from logproof.specs.language.joint_steps import join, steps_of
 from logproof.specs.log import partition_log
 from logproof.specs.rebalancing.classic_group_offsets import liveness
@@ -42,8 +45,22 @@ def edit_log_spec(edited, monkeypatch):
     return partition_log.SPEC
 
 
+def claimed_with(spec):
+    """The claims of the proof with the spec's name, if that proof were about this version of the spec."""
+    claimed = derived_claims.claimed_by(spec.name)
+    theorem = claimed.theorem
+    instance = at(spec, **{name: theorem.instance.bounds[name] for name in theorem.fixed})
+    if theorem.part is None and spec.invariants != claimed.spec.invariants:
+        return replace(claimed, theorem=Theorem(instance, spec.invariants, step_properties=spec.step_properties))
+    return replace(claimed, theorem=replace(theorem, instance=instance))
+
+
 def problems_of(spec, kind="properties"):
-    return [problem.partition(";")[0] for problem in lost_claims(spec, kind)]
+    return [problem.partition(";")[0] for problem in lost_claims(claimed_with(spec), kind)]
+
+
+def losses_of(proof):
+    return weakening.weakened_claims(derived_claims.claimed_by(proof))
 
 
 @pytest.mark.parametrize(
@@ -54,9 +71,12 @@ def test_only_a_weaker_invariant_is_a_problem(edited, problems, monkeypatch):
     assert problems_of(edit_log_spec(edited, monkeypatch)) == problems
 
 
-def test_a_new_property_must_be_stored_and_an_old_one_must_stay():
+def test_a_new_property_is_no_loss_and_an_old_one_must_stay():
     spec = replace(partition_log.SPEC, invariants=(stronger,))
-    assert {"stronger is not stored", "consumers_see_the_log is gone"} <= set(problems_of(spec))
+    assert "consumers_see_the_log is gone" in problems_of(spec)
+    larger = replace(partition_log.SPEC, invariants=(*partition_log.SPEC.invariants, stronger))
+    assert problems_of(larger) == []
+    assert not derived_claims.has_its_files(claimed_with(larger))
 
 
 RECEIVE = partition_log.consumer_receive
@@ -104,19 +124,19 @@ def test_the_initial_states_must_stay():
 def test_a_proof_compares_the_steps_only_if_the_code_has_changed(monkeypatch):
     compared = []
     monkeypatch.setattr(weakening, "lost_claims", lambda spec, kind: compared.append(kind) or lost_claims(spec, kind))
-    assert (weakening.weakened_claims("partition_log"), compared) == ([], [])
+    assert (losses_of("partition_log"), compared) == ([], [])
     monkeypatch.setattr(with_a_stricter_guard, "__name__", "consumer_receive")
     actions = (with_a_stricter_guard if one is RECEIVE else one for one in partition_log.SPEC.actions)
     monkeypatch.setattr(partition_log, "SPEC", replace(partition_log.SPEC, actions=tuple(actions)))
-    (loss,) = weakening.weakened_claims("partition_log")
+    (loss,) = losses_of("partition_log")
     assert loss.startswith("the theorem about consumer_receive claims less than it did")
 
 
 def test_the_digest_has_what_a_joint_step_calls_in_another_module(monkeypatch):
     spec = find_spec("exactly_once_processing")
-    assert weakening.digest_of_claims(spec) == weakening.read_premises(spec).digest
+    assert weakening.digest_of_claims(claimed_with(spec)) == weakening.read_premises(claimed_with(spec)).digest
     monkeypatch.setattr(transaction_state, "is_stable", is_undisturbed)
-    assert weakening.digest_of_claims(spec) != weakening.read_premises(spec).digest
+    assert weakening.digest_of_claims(claimed_with(spec)) != weakening.read_premises(claimed_with(spec)).digest
 
 
 def excuses_all_outputs(s):
@@ -128,35 +148,32 @@ def test_the_digest_has_each_function_of_the_initial_state():
     spec = find_spec("exactly_once_processing")
     *of_part, _ = steps_of(spec.initial)
     edited = replace(spec, initial=join([*of_part, excuses_all_outputs], "initial", is_initial=True))
-    assert weakening.digest_of_claims(edited) != weakening.read_premises(spec).digest
+    assert weakening.digest_of_claims(claimed_with(edited)) != weakening.read_premises(claimed_with(spec)).digest
 
 
-def lost_premises(monkeypatch, **changes):
+def lost_premises(**changes):
     spec = find_spec("classic_group_offsets")
     first, *others = spec.liveness
     edited = replace(
         spec, liveness=(replace(first, **{name: change(first) for name, change in changes.items()}), *others)
     )
-    monkeypatch.setattr(weakening, "find_spec", lambda _: edited)
-    return [loss.split("; ")[1] for loss in weakening.weakened_claims(spec.name)]
+    return [loss.split("; ")[1] for loss in weakening.weakened_claims(claimed_with(edited))]
 
 
-def test_liveness_assumes_no_further_fairness_and_keeps_its_demand(monkeypatch):
+def test_liveness_assumes_no_further_fairness_and_keeps_its_demand():
     fault = next(one for one in find_spec("classic_group_offsets").actions if one.__name__ == "coordinator_fail_over")
-    assert lost_premises(monkeypatch, fairness=lambda old: (*old.fairness, Fairness((fault,)))) == [
+    assert lost_premises(fairness=lambda old: (*old.fairness, Fairness((fault,)))) == [
         "it now assumes weak fairness of coordinator_fail_over"
     ]
-    stronger_ones = lost_premises(
-        monkeypatch, fairness=lambda old: tuple(replace(one, strong=True) for one in old.fairness)
-    )
+    stronger_ones = lost_premises(fairness=lambda old: tuple(replace(one, strong=True) for one in old.fairness))
     assert "it now assumes strong fairness of each step of member_begin" in stronger_ones
-    assert lost_premises(monkeypatch, once=lambda _: True) == ["its goal must hold only at least once"]
-    assert lost_premises(monkeypatch, fairness=lambda old: old.fairness[:0:-1]) == []
+    assert lost_premises(once=lambda _: True) == ["its goal must hold only at least once"]
+    assert lost_premises(fairness=lambda old: old.fairness[:0:-1]) == []
 
 
 def test_a_bound_must_not_begin_later(monkeypatch):
     monkeypatch.setattr(partition_log.MAX_RECORDS, "low", 2)
-    (loss,) = weakening.weakened_claims("partition_log")
+    (loss,) = losses_of("partition_log")
     assert "it no longer covers max_records=1" in loss
 
 
@@ -199,6 +216,50 @@ def test_a_loop_ends_although_short_paths_are_not_checked(monkeypatch):
     assert problems_of(edit_log_spec(with_a_loop_of_unknown_length, monkeypatch)) == []
 
 
+def test_every_proof_has_stored_claims():
+    of_specs = derived_claims.claims_by_name()
+    for name, proof in proofs().items():
+        if name in of_specs:
+            assert weakening.read_premises(weakening.Claimed(name, None)).premises.proved, name
+        else:
+            assert proof.stated_in, name
+            assert set(proof.stated_in) <= stated_claims.stored_digests().keys(), name
+
+
+def allows_any_step(before, after):
+    return before.controller.partition_epoch >= 0 or after.controller.partition_epoch >= 0
+
+
+def test_a_refinement_that_allows_more_is_a_loss(monkeypatch):
+    claimed = derived_claims.claimed_by("replication_refines_log")
+    monkeypatch.setattr(allows_any_step, "__name__", "refines_partition_log")
+    weaker = replace(claimed, theorem=replace(claimed.theorem, step_properties=(allows_any_step,)))
+    assert weakening.weakened_claims(weaker)[0].startswith("refines_partition_log claims less than it did")
+
+
+@pytest.mark.parametrize(
+    ("change", "loss"), [({"step_properties": ()}, "it no longer covers "), ({"fixed": ("keys",)}, "covers only keys=")]
+)
+def test_a_proof_keeps_its_properties_and_its_open_bounds(change, loss):
+    claimed = derived_claims.claimed_by("partition_log")
+    assert loss in weakening.weakened_claims(replace(claimed, theorem=replace(claimed.theorem, **change)))[0]
+
+
+def test_a_proof_about_code_is_unknown_once_its_module_has_changed(monkeypatch):
+    proof = proofs()["client_backoff"]
+    assert carry_out(proof, deep=False).verdict == "holds"
+    monkeypatch.setattr(stated_claims, "digest_of_module", lambda _: "of an edited module")
+    result = carry_out(proof, deep=False)
+    assert result.verdict == "unknown"
+    assert result.detail.startswith("checkers/prove/proofs/client_backoff.py has changed")
+
+
+@pytest.mark.parametrize("sabotaged", ["logic.hints.Hints.refutes_at_once", "logic.solving.Query.is_refuted_with"])
+def test_the_controls_notice_a_solver_with_hints_that_proves_everything(sabotaged, monkeypatch):
+    monkeypatch.setattr(f"logproof.checkers.prove.{sabotaged}", lambda *_: True)
+    assert not proofs()["group_offsets"].run(deep=False, share=CONTROLS).controls[0].failed
+
+
 @pytest.fixture
 def copied_claims(tmp_path, monkeypatch):
     """Lets the tool write to a copy of the claims of `partition_log`. Returns a function that reads that copy."""
@@ -211,7 +272,7 @@ def copied_claims(tmp_path, monkeypatch):
 def test_the_tool_stores_a_weaker_property_only_on_request(copied_claims, monkeypatch, capsys):
     before = copied_claims()
     spec = edit_log_spec(with_an_excuse, monkeypatch)
-    assert derived_claims.outdated_specs(["partition_log"]) == ["partition_log"]
+    assert derived_claims.outdated_proofs(["partition_log"]) == ["partition_log"]
     assert regenerate.main(["claims", "--only", "partition_log"]) == 1
     assert copied_claims() == before
     assert "--allow-weaker" in capsys.readouterr().out
@@ -220,19 +281,19 @@ def test_the_tool_stores_a_weaker_property_only_on_request(copied_claims, monkey
     loss = capsys.readouterr().out.splitlines()[2]  # after the kind and the part
     assert loss.startswith("partition_log: consumers_see_the_log claims less than it did; it no longer excludes ")
     assert "high_watermark=2" in loss
-    assert problems_of(spec) == derived_claims.outdated_specs(["partition_log"]) == []
+    assert problems_of(spec) == derived_claims.outdated_proofs(["partition_log"]) == []
 
 
 @pytest.mark.parametrize(("edited", "is_outdated"), [(rewritten, False), (stronger, True)])
 def test_the_tool_replaces_a_file_only_if_its_meaning_changes(edited, is_outdated, copied_claims, monkeypatch):
     before = copied_claims()
     edit_log_spec(edited, monkeypatch)
-    assert derived_claims.outdated_specs(["partition_log"]) == ["partition_log"]
+    assert derived_claims.outdated_proofs(["partition_log"]) == ["partition_log"]
     assert copied_claims() == before
     assert regenerate.main(["claims", "--only", "partition_log"]) == 0
     changed = {name for name, content in copied_claims().items() if content != before[name]}
     assert bool(changed - {"partition_log.premises.json"}) == is_outdated
-    assert derived_claims.outdated_specs(["partition_log"]) == []
+    assert derived_claims.outdated_proofs(["partition_log"]) == []
 
 
 @pytest.mark.usefixtures("copied_claims")
@@ -244,10 +305,20 @@ def test_lower_bounds_are_a_loss(monkeypatch, capsys):
 
 @pytest.mark.deep
 def test_the_stored_claims_are_up_to_date():
-    assert derived_claims.outdated_specs() == []
-    assert all(derived_claims.is_up_to_date(find_spec(name), kind) for name in INCLUDED for kind in weakening.KINDS)
+    assert derived_claims.outdated_proofs() == []
+    for claimed in map(derived_claims.claimed_by, derived_claims.claims_by_name()):
+        assert all(derived_claims.is_up_to_date(claimed, kind) for kind in weakening.KINDS), claimed.proof
 
 
+OWN_MODULES = {
+    "partition_log": "log",
+    "whole_replication": "replication",
+    "group_offsets": "offsets",
+    "classic_group_offsets": "rebalancing",
+    "consumer_group_offsets": "rebalancing",
+    "end_to_end": "end_to_end",
+    "exactly_once_processing": "end_to_end",
+}
 MAY_BE_DROPPED = {
     # Without it, the index is -1. That is a fault, so the property is false in the same states.
     "partition_log": {("consumers_see_the_log", "0 < reader.position")},
@@ -270,28 +341,32 @@ MAY_BE_DROPPED = {
 
 def unnoticed_parts(spec, promise, parts, kind):
     """The conditions of a property without which its stored formula still follows."""
-    stored = read_claims(claims_file(spec, kind))
+    stored = read_claims(claims_file(claimed_with(spec), kind))
     name = promise.__name__
     stored_alone = StoredClaims(stored.bounds, stored.fields, {name: stored.formulas[name]})
+    by_kind = ([], [promise]) if promise in spec.step_properties else ([promise], [])
     claims = Claims(replace(spec, liveness=()), stored.bounds)
-    claims.add_properties([promise])
+    claims.add_properties(*by_kind)
     assert list(claims.losses_from(stored_alone)) == []
     for part in parts:
         own_copy = claims.symbolic.rebind(part.function)
         code = own_copy.__code__
         own_copy.__code__ = part.code_without
-        claims.add_properties([promise])
+        claims.add_properties(*by_kind)
         own_copy.__code__ = code
         if not any("claims less" in loss for loss in claims.losses_from(stored_alone)):
             yield part
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("spec_name", INCLUDED)
+@pytest.mark.parametrize("spec_name", OWN_MODULES)
 def test_dropping_any_condition_of_any_property_is_noticed(spec_name):
     spec = find_spec(spec_name)
     unnoticed = set()
-    for promise in own_properties(spec):
+    promises = (*spec.invariants, *spec.step_properties)
+    own = [one for one in promises if one.__module__.startswith(f"logproof.specs.{OWN_MODULES[spec_name]}")]
+    assert own
+    for promise in own:
         parts = parts_of(promise)
         assert parts
         for kind in "properties", "plain_properties":
