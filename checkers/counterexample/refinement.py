@@ -1,8 +1,13 @@
 """Checks refinement step by step in plain Python. Tests compare the compiled check with this module.
 
+A mapped step must be a step of the upper spec, and must also have that spec's invariants and step properties. Otherwise
+a spec could refine a promise that breaks itself.
+
 Source: Abadi and Lamport, The Existence of Refinement Mappings.
 """
 
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -24,10 +29,14 @@ class RefinedStep:
     step: Step | None
     allowed: bool
     fault: str = ""
+    broken: str = ""
+    """The property of the upper spec that the mapped step violates, although that spec can take the step."""
 
     def __str__(self) -> str:
         if self.fault:
             return f"the mapping fails: {self.fault}"
+        if self.broken:
+            return f"the mapped step {self.step} violates {self.broken}, from {self.before} to {self.after}"
         without_step = "by a stutter" if self.allowed else "by no step"
         how = f"by {self.step}" if self.step else without_step
         return f"from {self.before} to {self.after} {how}"
@@ -53,12 +62,24 @@ class RefinementCheck:
         return self.upper.packing.decode(self.upper.packing.encode(upper))
 
     def allows_initial(self, state: Record) -> bool:
-        """Whether an initial state is mapped to an initial state."""
+        """Whether an initial state is mapped to an initial state that has the invariants of the upper spec."""
         try:
             mapped = self.map_state(state)
         except FAULT_ERRORS:
             return False
-        return self.upper.encode(mapped) in self.initial
+        return self.upper.encode(mapped) in self.initial and not self.broken_property(mapped)
+
+    def broken_property(self, *states: Record) -> str:
+        """The first property of the upper spec that a mapped state or step violates, or that fails on it."""
+        spec = self.upper.spec
+        cases: list[tuple[Callable[..., bool], tuple[Record, ...]]] = [(one, states[-1:]) for one in spec.invariants]
+        cases += ((one, states) for one in spec.step_properties if len(states) > 1)
+        for function, arguments in cases:
+            with suppress(*FAULT_ERRORS):
+                if self.upper.predicate(function)(*arguments):
+                    continue
+            return f"{function.__name__} of {spec.name}"
+        return ""
 
     @cached_property
     def initial(self) -> frozenset[Words]:
@@ -76,7 +97,8 @@ class RefinementCheck:
         if upper_before == upper_after:
             return RefinedStep(upper_before, upper_after, step=None, allowed=True)
         step = self._step_between(upper_before, upper_after)
-        return RefinedStep(upper_before, upper_after, step, allowed=step is not None)
+        broken = "" if step is None else self.broken_property(upper_before, upper_after)
+        return RefinedStep(upper_before, upper_after, step, allowed=step is not None and not broken, broken=broken)
 
     def _step_between(self, before: Record, after: Record) -> Step | None:
         for action in self.upper.actions:

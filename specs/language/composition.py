@@ -1,7 +1,7 @@
 """`compose`: a spec that includes others. The result is an ordinary `Spec`, so no engine knows of composition.
 
 Source: INSTANCE in TLA+; the synchronous product of automata (Lynch and Tuttle, I/O automata).
-Left out: the refinements, nodes and history variables of the parts, and the aids for proofs that need those variables.
+Left out: the nodes and history variables of the parts, and the aids for proofs that need those variables.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -14,7 +14,7 @@ from logproof.specs.language.constants import Ablation, Expect, SpecError
 from logproof.specs.language.generated import Function
 from logproof.specs.language.inclusion import Include
 from logproof.specs.language.joint_steps import is_empty, join, steps_of, together
-from logproof.specs.language.spec import Eventually, Fairness, Spec, Variant
+from logproof.specs.language.spec import Eventually, Fairness, Refinement, Spec, Variant
 from logproof.specs.language.used_constants import UsedConstants
 from logproof.specs.language.views import View
 
@@ -23,7 +23,7 @@ AIDS_FOR_PROOFS: Final = "auxiliary_invariants", "lemmas", "step_lemmas"
 
 
 def compose(*parts: Include, expects: Mapping[str, tuple[Expect, ...]] | None = None, **own: Any) -> Spec:
-    """A spec with the actions, properties, bounds and bugs of its parts, and with its `own` arguments of `Spec`.
+    """A spec with the actions, properties, refinements, bounds and bugs of its parts, and with `own` arguments.
 
     An action of a part happens by itself, unless one of the own actions takes it `together` with others. The parts
     write their initial states in their order, and then the own `initial`, if there is one. Properties of the parts come
@@ -42,6 +42,7 @@ def compose(*parts: Include, expects: Mapping[str, tuple[Expect, ...]] | None = 
         "vacuous_if_zero": tuple(whole.vacuous_if_zero()),
         "may_be_vacuous": tuple(whole.may_be_vacuous()),
         "liveness": tuple(whole.liveness()),
+        "refines": tuple(whole.refinements()),
         "variants": tuple(whole.variants(expects or {})),
         **{kind: tuple(whole.properties(kind)) for kind in (*PROPERTIES, *AIDS_FOR_PROOFS)},
     }
@@ -113,6 +114,13 @@ class Composition:
                         trigger=None if eventually.trigger is None else part[eventually.trigger],
                         fairness=tuple(self.fairness(part, eventually.fairness)),
                     )
+
+    def refinements(self) -> Iterator[Refinement]:
+        """The refinements of the parts, unless the whole has its own of the same upper spec."""
+        own = {refinement.name for refinement in self.own.refines}
+        for part in self.parts:
+            lifted = (part.refinement(one) for one in part.spec.refines if one not in part.without)
+            yield from (refinement for refinement in lifted if refinement.name not in own)
 
     def fairness(self, part: Include, of_part: Iterable[Fairness]) -> Iterator[Fairness]:
         for fair in of_part:

@@ -5,7 +5,7 @@ Source: INSTANCE in TLA+.
 
 from collections.abc import Mapping
 from copy import copy
-from dataclasses import KW_ONLY, dataclass, field
+from dataclasses import KW_ONLY, dataclass, field, replace
 from functools import cached_property
 from typing import Any, cast
 
@@ -15,7 +15,7 @@ from logproof.specs.language.elements import ElementOf, check_paths
 from logproof.specs.language.fields import FieldType, Id, Nested, Record
 from logproof.specs.language.generated import Function, define, name_for_calls, required_parameters, returns_a_value
 from logproof.specs.language.nearest_names import hint_for
-from logproof.specs.language.spec import Eventually, Spec
+from logproof.specs.language.spec import Eventually, Refinement, Spec
 from logproof.specs.language.substitution import Substitution
 
 
@@ -41,23 +41,22 @@ class Include:
     """What takes the place of some of its bounds: numbers, or arithmetic over the bounds of the whole."""
     ids: Mapping[Id, Id] = field(default_factory=dict)
     """The ids of the whole that take the place of some of its ids."""
-    without: tuple[Function | Eventually, ...] = ()
-    """Actions that don't happen by themselves, and properties that the whole does not have."""
+    without: tuple[Function | Eventually | Refinement, ...] = ()
+    """Actions that don't happen by themselves, and properties and refinements that the whole does not have."""
 
     def __post_init__(self) -> None:
         """Raise SpecError for an argument that does not fit the spec."""
         single = {"spec": instance_of(Spec, "a Spec"), "prefix": TEXT, "bounds": BOUNDS, "ids": IDS}
         if self.under is not None:
             single["under"] = Kind("the name of a field", lambda name: isinstance(name, str) and name.isidentifier())
-        left_out = Kind("an action or a property", lambda part: FUNCTION.fits(part) or isinstance(part, Eventually))
-        check_arguments(self, single, {"without": left_out})
+        check_arguments(self, single, {"without": LEFT_OUT})
         known = [bound.name for bound in self.spec.bounds] if self.bounds else []
         for name in self.bounds:
             if name not in known:
                 hint = hint_for(name, known, f"it has {', '.join(known) or 'none'}")
                 raise SpecError(f"Include({self.name}): there is no bound {name!r}; {hint}")
         for part in self.without:
-            if part not in (*self._declared_functions, *self.spec.liveness):
+            if part not in (*self._declared_functions, *self.spec.liveness, *self.spec.refines):
                 raise SpecError(f"Include({self.name}): without has {show(part)}, which is no part of that spec")
 
     @property
@@ -123,6 +122,19 @@ class Include:
             vars(lifted)["domains"] = {renamed[name]: self._domain(one) for name, one in inner.domains.items()}
         return lifted
 
+    def refinement(self, of_part: Refinement) -> Refinement:
+        """A refinement of the part as one of the whole. The upper spec follows the bounds that replace the part's."""
+        mapping: Function = self.substitute(of_part.mapping)
+        if self.under is not None:
+            state, upper = names = required_parameters(mapping)
+            callee = name_for_calls(mapping, names)
+            name = self.prefix + mapping.__name__.strip("<>").replace("lambda", "unnamed")
+            mapping = define(name, names, [f"{callee}({state}.{self.under}, {upper})"], {callee: mapping})
+            mapping.__doc__ = of_part.mapping.__doc__
+        shared = {name: new for name, new in self.bounds.items() if name in of_part.shared_bounds(self.spec)}
+        bounds = {**shared, **{name: self.substitute(value) for name, value in of_part.bounds.items()}}
+        return Refinement(replace(of_part.upper, name=self.prefix + of_part.upper.name), mapping, bounds)
+
     def _domain(self, domain: FieldType[Any]) -> FieldType[Any]:
         """The path of an element begins at the whole state. Only the names of its fields matter."""
         if not isinstance(domain, ElementOf):
@@ -152,6 +164,10 @@ class Include:
             )
 
 
+LEFT_OUT = Kind(
+    "an action, a property or a refinement",
+    lambda part: FUNCTION.fits(part) or isinstance(part, Eventually | Refinement),
+)
 BOUNDS = Kind(
     "a dict from the names of bounds to numbers or bounds",
     lambda bounds: isinstance(bounds, Mapping) and all(isinstance(new, int | Expression) for new in bounds.values()),

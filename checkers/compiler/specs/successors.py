@@ -454,9 +454,10 @@ class UpperSource:
             for action in self.instance.actions
             for line in self.attempts(translator.name_of(action.source), action)
         ]
-        yield from (*translator.texts, *mapper.texts)
         before = f"up[{UPPER_BEFORE}]"
         after = f"up[{UPPER_AFTER}]"
+        promises = self.property_calls(translator, after, before)
+        yield from (*translator.texts, *mapper.texts)
         yield "\n".join(
             [
                 f"def refines_{self.index}(s, t, up, scratch, _flags):",
@@ -467,11 +468,20 @@ class UpperSource:
                 f"    wanted = {self.pack.call_pack(after)}",
                 f"    if {self.pack.call_pack(before)} == wanted:",
                 "        return True",
-                *(f"    {line}" for line in self.pack.order_messages(before)),
+                *(f"    {line}" for state in (before, after) for line in self.pack.order_messages(state)),
+                *(f"    if not {call}:\n        return False" for call in promises),
                 *loops,
                 "    return False",
             ]
         )
+
+    def property_calls(self, translator: Translator, state: str, before: str | None = None) -> list[str]:
+        """The calls of the upper spec's invariants, and with `before` also of its step properties. It has no bug."""
+        spec = self.instance.spec
+        calls = [f"{translator.predicate_name(one)}({state}, 0)" for one in spec.invariants]
+        if before is not None:
+            calls += (f"{translator.predicate_name(one)}({before}, {state}, 0)" for one in spec.step_properties)
+        return calls
 
     def attempts(self, name: str, action: BoundAction) -> Iterator[str]:
         """Try one upper action over all its bindings."""

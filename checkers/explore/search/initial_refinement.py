@@ -1,8 +1,11 @@
 """Checks the first condition of a refinement: each initial state must be mapped to an initial state of the upper spec.
 
+That state must also have the invariants of the upper spec.
 If there are few initial states, plain Python maps them, otherwise compiled code.
 """
 
+from collections.abc import Iterable
+from contextlib import suppress
 from functools import lru_cache
 
 import numpy as np
@@ -24,11 +27,12 @@ from logproof.checkers.explore.search.batch import FAULTS
 from logproof.checkers.explore.search.initial_states import Array, compiled_initial, initial_rows
 from logproof.checkers.explore.search.properties import Properties
 from logproof.checkers.results.verdict import Trace, Unknown, Violated
-from logproof.specs.language import Refinement
+from logproof.specs.language import Record, Refinement
 from logproof.specs.language.faults import FAULT_ERRORS, full_container
 from logproof.specs.language.instance import Instance
 
 DETAIL = "an initial state maps to no initial state"
+IMAGE = f"up[{UPPER_BEFORE}]"
 
 
 def initial_refinement(properties: Properties) -> Violated | Unknown | None:
@@ -58,7 +62,17 @@ def check_in_python(instance: Instance, refinement: Refinement) -> Violated | No
     """Check one refinement in plain Python."""
     check = RefinementCheck(instance, refinement)
     refused = (state for state in instance.initial_states() if not check.allows_initial(state))
-    return next((Violated(refinement.name, Trace(state, ()), DETAIL) for state in refused), None)
+    return next((violation_by(state, instance, refinement) for state in refused), None)
+
+
+def violation_by(initial: Record, instance: Instance, refinement: Refinement) -> Violated:
+    check = RefinementCheck(instance, refinement)
+    detail = DETAIL
+    with suppress(*FAULT_ERRORS):
+        mapped = check.map_state(initial)
+        if check.upper.is_initial(mapped):
+            detail = f"an initial state maps to one that violates {check.broken_property(mapped)}"
+    return Violated(refinement.name, Trace(initial, ()), detail)
 
 
 def check_compiled(instance: Instance, index: int) -> Violated | None:
@@ -81,7 +95,7 @@ def check_compiled(instance: Instance, index: int) -> Violated | None:
             refused = mapped_count  # the row that has met the fault
         if refused is not None:
             words = tuple(int(word) for word in rows[refused])
-            return Violated(instance.spec.refines[index].name, Trace(instance.packing.decode(words), ()), DETAIL)
+            return violation_by(instance.packing.decode(words), instance, instance.spec.refines[index])
     return None
 
 
@@ -101,18 +115,19 @@ def compile_mapping(form: Form, index: int) -> CompiledSpec:
     mapper = upper.translator_of(form.instance)
     mapping = mapper.name_of(upper.refinement.mapping)
     tables = (*generator.pack.tables(), *upper.pack.tables())
-    functions = (*mapper.texts, *generator.pack.functions(), *upper.pack.functions(), map_rows(upper, mapping))
+    translator = upper.translator_of(upper.instance)
+    entry = map_rows(upper, mapping, upper.property_calls(translator, IMAGE))
+    functions = (*mapper.texts, *translator.texts, *generator.pack.functions(), *upper.pack.functions(), entry)
     text = "\n\n".join([*tables, *functions]) + "\n"
     return CompiledSpec(form.instance, generator, f"{generator.spec.name}_mapping", text)
 
 
-def map_rows(upper: UpperSource, mapping: str) -> str:
+def map_rows(upper: UpperSource, mapping: str, invariants: Iterable[str]) -> str:
     """The source of `map_rows`, which maps the states of `rows` and packs the results into `images`.
 
-    `at[0]` is the number of the current state.
+    `at[0]` is the number of the current state. An image that lacks one of the `invariants` raises a fault.
     """
     words = upper.pack.word_names()
-    image = f"up[{UPPER_BEFORE}]"
     lines = [
         "def map_rows(rows, images, states, up, scratch, control, at):",
         f"    s = states[{CURRENT}]",
@@ -120,9 +135,11 @@ def map_rows(upper: UpperSource, mapping: str) -> str:
         "        at[0] = i",
         f"        states[{CURRENT}] = states[{BLANK}]",
         "        unpack(rows, i, s)",
-        f"        {image} = up[{UPPER_BLANK}]",
-        f"        {mapping}(s, {image}, control[{FLAGS}])",
-        f"        {', '.join(words)}, = {upper.pack.call_pack(image)}",
+        f"        {IMAGE} = up[{UPPER_BLANK}]",
+        f"        {mapping}(s, {IMAGE}, control[{FLAGS}])",
+        f"        {', '.join(words)}, = {upper.pack.call_pack(IMAGE)}",
         *(f"        images[i, {k}] = {word}" for k, word in enumerate(words)),
+        *(f"        {line}" for line in upper.pack.order_messages(IMAGE)),
+        *(f"        assert {call}" for call in invariants),
     ]
     return "\n".join(lines)

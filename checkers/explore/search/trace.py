@@ -196,7 +196,7 @@ def faults_after(instance: Instance, trace: Trace, invariants: list[Predicate]) 
 
 
 def mapping_violation(instance: Instance, trace: Trace) -> Violated | Unknown | None:
-    """A step after the trace whose mapping to an upper spec meets a fault."""
+    """A step after the trace whose mapping, or a property of the upper spec, meets a fault."""
     before = trace.states[-1]
     for refinement in instance.spec.refines:
         check = RefinementCheck(instance, refinement)
@@ -205,7 +205,7 @@ def mapping_violation(instance: Instance, trace: Trace) -> Violated | Unknown | 
             if error is not None and full_container(error):
                 return verdict_on_fault(error, trace, step)
             result = check.check_step(before, after)
-            if result.fault:
+            if not result.allowed:
                 return Violated(refinement.name, trace.extend(step, after), str(result))
         error = caught_fault(partial(take_upper_steps, check, before))
         if error is not None and full_container(error):
