@@ -38,6 +38,7 @@ lazy from logproof.checkers.explore.sharded.search import Found, ShardedSearch
 # What only some searches need is imported on demand, for a quick start.
 # ruff: noqa: PLC0415
 
+VACUOUS = "vacuous at these bounds"
 VACUITY_HINT = "if that is intended, give the Spec may_be_vacuous=({names},), or vacuous_if_zero=(({first}, BOUND),)"
 
 
@@ -254,7 +255,7 @@ def vacuity(search: Search) -> str | None:
         reasons.append(VACUITY_HINT.format(names=", ".join(names), first=names[0]))
     elif search.counters.depth == 0 and not changes_initial_state(search):
         reasons = ["no action ever changes the state; does one assign to a local where a field is meant?"]
-    return f"vacuous at these bounds: {'; '.join(reasons)}" if reasons else None
+    return f"{VACUOUS}: {'; '.join(reasons)}" if reasons else None
 
 
 def changes_initial_state(search: Search) -> bool:

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.counterexample.refinement import RefinementCheck
-from logproof.checkers.explore.explore import explore
+from logproof.checkers.explore.explore import VACUOUS, explore
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.results.verdict import Holds, Unknown, Violated
@@ -21,7 +21,7 @@ def verdict_on_mappings(search: Search, names: Collection[str]) -> Holds | Unkno
     for refinement in search.instance.spec.refines:
         if refinement.name in names and not is_seen_to_change(search, refinement):
             return Unknown(
-                f"vacuous at these bounds: no step changes what {refinement.mapping.__name__} maps to "
+                f"{VACUOUS}: no step changes what {refinement.mapping.__name__} maps to "
                 f"{refinement.upper.name}; does it read the right fields? --no-refine leaves the refinement out"
             )
     return Holds()

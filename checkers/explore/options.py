@@ -55,6 +55,8 @@ class SearchOptions:
     """False leaves out the refinements."""
     liveness: bool = True
     """False leaves out the liveness properties."""
+    further_searches: bool = True
+    """False leaves out the searches at the other bounds that an injected bug or an action needs."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -109,6 +109,21 @@ def guarantees_named(spec: Spec, promise: Property) -> tuple[str, ...]:
     return ours
 
 
+def evidence_for(spec: Spec, names: tuple[str, ...], evidence: tuple[Evidence, ...]) -> tuple[Evidence, ...]:
+    """The evidence of a search for some properties. Raises SpecError if no property of the spec names a guarantee.
+
+    `verify` runs only what concerns a guarantee. So properties that name none support all guarantees of their spec.
+    """
+    guarantees = dict.fromkeys(piece.guarantee for piece in evidence)
+    if not guarantees:
+        raise SpecError(
+            f"{spec.name}: none of {', '.join(select(spec).names)} names a guarantee, so `verify` would not check it; "
+            'begin the docstring of a property with the id of a clause, as in "OFF-1.fenced: ..."'
+        )
+    own = tuple(piece for piece in evidence if piece.property in names)
+    return own or tuple(Evidence(guarantee, "E", spec.name, name) for guarantee in guarantees for name in names)
+
+
 def fixed_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
     """The check that all safety properties of a spec hold at its default bounds."""
     names = select(spec, liveness=False).names
@@ -116,7 +131,7 @@ def fixed_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
         name=spec.name,
         group=compiled_group(at(spec)),
         command=f"logproof explore {spec.name}{' --no-liveness' if spec.liveness else ''}",
-        evidence=tuple(piece for piece in evidence if piece.property in names),
+        evidence=evidence_for(spec, names, evidence),
         run=partial(explore_fixed, spec.name),
         family=spec.name,
     )
@@ -159,12 +174,12 @@ def liveness_checks(spec: Spec, evidence: tuple[Evidence, ...]) -> Iterator[Guar
 
 def liveness_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
     """The check that the liveness properties of a spec hold in its whole state graph, at its default bounds."""
-    names = {promise.name for promise in spec.liveness}
+    names = select(spec).liveness
     return GuaranteeCheck(
         name=f"{spec.name}-liveness",
         group=f"{spec.name}-liveness",  # a graph is compiled apart, without symmetry
         command=f"logproof explore {spec.name} --liveness",
-        evidence=tuple(piece for piece in evidence if piece.property in names),
+        evidence=evidence_for(spec, names, evidence),
         run=partial(explore_liveness, spec.name),
         family=spec.name,
     )

@@ -47,7 +47,7 @@ def assert_holds(
     options = options or SearchOptions()
     if options.symmetric is None and select(instance.spec, options.properties, liveness=options.liveness).liveness:
         options = replace(options, symmetric=False)  # a test mostly passes, and then one search is faster than two
-    instance, result = explore_instance(instance, options, has_own_bounds=bool(bounds))
+    instance, result = explore_instance(instance, options, given=bounds)
     if isinstance(result.verdict, Violated):
         drawing = draw(instance, result.verdict, message_look())
         raise AssertionError(f"{result.verdict.broken} fails\n{drawing}\n{command_for(instance, spec)}")

@@ -11,11 +11,13 @@ from logproof.checkers.counterexample.replay import Replayed, replay_violation
 from logproof.checkers.counterexample.shrink import shrink, violating_prefix
 from logproof.checkers.explore.random_walk import WalkResult, walk
 from logproof.checkers.results.verdict import Trace, Unknown, UserError, Violated
+from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import Instance, at
 from logproof.specs.replication.small.isr import protocol as replication
 from tests.checkers import toys
 from tests.checkers.explore.lively import LAMP, WORK
 from tests.checkers.explore.test_export import environment
+from tests.command_line import logproof_json
 
 LARGE = {"replicas": 3, "log_size": 3, "max_records": 3, "max_leader_epoch": 3}
 
@@ -122,3 +124,9 @@ def test_only_runs_that_violate_a_property_can_be_shortened() -> None:
         shrink(instance, trace, "above_two")
     with pytest.raises(UserError, match="a lasso can't be shortened"):
         shrink(instance, Trace(trace.initial, (), loop=0), "below_two")
+
+
+def test_the_command_names_the_properties_that_walks_leave_out():
+    arguments = "simulate", "spec", "replication_progress", "--walks", "1"
+    code, report = logproof_json(*arguments)
+    assert (code, report["not_checked"]) == (2, [one.name for one in find_spec("replication_progress").liveness])
