@@ -5,7 +5,7 @@ mistake in one of them would pass. Likewise, an injected bug may need larger bou
 A bound that the user has set keeps its value in all searches.
 """
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import chain, product
 from typing import Final, NamedTuple
@@ -18,7 +18,7 @@ from logproof.checkers.host.load_spec import further_ablations, instantiate
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, Unknown, Verdict
 from logproof.specs.catalogue import find_spec
-from logproof.specs.language import Ablation, Variant, evaluate
+from logproof.specs.language import Ablation, Spec, Variant, evaluate
 from logproof.specs.language.instance import Instance
 
 NOT_ENABLED: Final = "not enabled at any of these bounds"
@@ -124,6 +124,15 @@ def bounds_that_enable(action: str, instance: Instance, given: Collection[str]) 
     return {}
 
 
+def of_use(searches: Iterable[Further], spec: Spec, options: SearchOptions) -> Iterable[Further]:
+    """A search without liveness has nothing to check if the spec, or the user's choice, has no other property."""
+    everything = select(spec)
+    if everything.names == everything.liveness:
+        return (Further(search.bounds, has_liveness=True) for search in searches)
+    chosen = select(spec, options.properties, refinements=options.refinements)
+    return (search for search in searches if search.has_liveness or chosen.names != chosen.liveness)
+
+
 def is_without_violation(verdict: Verdict) -> bool:
     """Whether a search was complete and has found nothing. Some of its actions may never have fired."""
     return isinstance(verdict, Holds) or (isinstance(verdict, Unknown) and verdict.reason.startswith(VACUOUS))
@@ -144,14 +153,14 @@ def search_further(
     enabling = (Further(bounds_that_enable(name, instance, given)) for name in list(never_taken) if name in never_taken)
     searched = [Further(instance.bounds, has_liveness=True)]
     notes = list(first.notes)
-    for bounds, has_liveness in chain(declared_searches(instance, options), enabling):
+    for bounds, has_liveness in of_use(chain(declared_searches(instance, options), enabling), instance.spec, options):
         values = {name: value if name in given else bounds.get(name, value) for name, value in instance.bounds.items()}
         if Further(values, has_liveness) in searched or Further(values, has_liveness=True) in searched:
             continue
         searched.append(Further(values, has_liveness))
         changed = " ".join(f"{name}={value}" for name, value in values.items() if value != instance.bounds[name])
         other = instantiate(instance.spec, values, instance.variant.name, further_ablations(instance))
-        result = check_spec(other, replace(in_memory, liveness=has_liveness))
+        result = check_spec(other, replace(in_memory, liveness=has_liveness and options.liveness))
         if not is_without_violation(result.verdict):
             return other, as_further_search(result, changed)
         newly_taken = [name for name in never_taken if result.fired[name]]

@@ -8,7 +8,7 @@ import logproof
 from logproof import Expect, Int, Record, SearchOptions, Spec, ablation, action, bound
 from logproof.checkers.explore.selection import select
 from logproof.checkers.verify import larger_bounds
-from logproof.checkers.verify.further_searches import FURTHER_BOUNDS, NOT_ENABLED
+from logproof.checkers.verify.further_searches import FURTHER_BOUNDS, NOT_ENABLED, Further, of_use
 from logproof.specs.catalogue import NAMES, find_spec
 from tests.command_line import logproof_json
 
@@ -99,6 +99,20 @@ def test_a_bug_in_an_action_that_the_default_bounds_never_enable_is_found(tmp_pa
 def test_a_variant_is_searched_further_too():
     found = logproof.explore("classic_group_offsets", variant=NEEDS_TIME, options=SAFETY)
     assert found.verdict.broken == "offsets_expire_when_due"
+
+
+@pytest.mark.deep
+def test_a_spec_with_only_liveness_properties_has_them_checked_in_its_further_searches():
+    found = logproof.explore("replication_progress")
+    assert found.verdict.verdict == "holds"
+    assert any(note.startswith("also searched with max_reassignments=1") for note in found.notes)
+
+
+def test_a_choice_of_only_liveness_leaves_out_the_further_searches_for_safety():
+    spec = find_spec("classic_group")
+    searches = [Further({"members": 3}), Further({"members": 1}, has_liveness=True)]
+    assert list(of_use(searches, spec, SearchOptions())) == searches
+    assert list(of_use(searches, spec, SearchOptions(properties=select(spec).liveness))) == searches[1:]
 
 
 def test_a_further_search_without_a_verdict_is_no_pass():
