@@ -12,8 +12,9 @@ from typing import Annotated, Any, Final, Literal
 import msgspec
 
 from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.format_versions import WRITER, header, read_versioned
+from logproof.checkers.host.files.format_versions import WRITER, describe_other_release, header, read_versioned
 from logproof.checkers.host.files.json_input import MAX_INTEGER, JsonFile, Text
+from logproof.checkers.results.printable import printable
 from logproof.checkers.search.one_property import looking_for
 from logproof.checkers.search.scripts import choices_from_script, script_of
 from logproof.checkers.search.seeds import FailingRun
@@ -58,6 +59,10 @@ class SavedChoices(StoredChoices, frozen=True):
         if self.fuzzer_version != subject.version():
             changed = f"the fuzzer {subject.name} has changed, or other code in checkers/ or specs/"
             return f"{changed}; so this may be another run: search again"
+        if reason := describe_other_release(self.logproof):
+            return reason
+        if bug := self.options.get("bug"):
+            return f"{printable(bug)} is still injected, so the run no longer reaches that bug: search again"
         return "the fuzzer is the same, so the violation is gone from this run"
 
     def replay(self, fuzzer: Subject) -> Outcome:

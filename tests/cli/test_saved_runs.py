@@ -131,6 +131,23 @@ def test_a_run_without_its_bug_no_longer_applies(saved: Path, tmp_path: Path) ->
     assert json.dumps(run["events"][-1]) in lines[-1]
 
 
+@pytest.mark.parametrize("writer", [{"version": 5, "logproof": ""}, {"logproof": "0.11.0"}, {"logproof": "9.0.0"}])
+def test_a_passing_run_of_another_release_is_not_called_gone(writer, saved: Path, tmp_path: Path) -> None:
+    run, other = json.loads(saved.read_bytes()), tmp_path / "other"
+    del run["settings"]["cluster"]["switches"]
+    other.write_text(json.dumps(run | writer))
+    code, lines = logproof("replay", other)
+    assert (code, "is gone" in " ".join(lines), "may just no longer reach its bug" in lines[0]) == (2, False, True)
+
+
+def test_a_run_that_violates_another_property_now_is_not_called_gone(saved: Path, tmp_path: Path, monkeypatch) -> None:
+    run, other = json.loads(saved.read_bytes()), tmp_path / "other"
+    other.write_text(json.dumps(run | {"property": "another_property"}))
+    monkeypatch.setattr("logproof.cli.replay_run.bugs_in", lambda _: [])  # as if the bug were in the code
+    code, lines = logproof("replay", other)
+    assert (code, "; it violates " in lines[0], "is gone" in lines[0]) == (2, True, False)
+
+
 def test_a_run_whose_bug_is_still_injected_is_not_said_to_be_repaired(saved: Path, tmp_path: Path) -> None:
     run, other = json.loads(saved.read_bytes()), tmp_path / "other"
     other.write_text(json.dumps(run | {"events": run["events"][:1]}))

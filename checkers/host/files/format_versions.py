@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
+from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language import SpecError
 from logproof.version import __version__
@@ -60,3 +61,14 @@ def release_of(file: JsonFile) -> Release | None:
     if numbers is None:
         file.refuse(f'must be a version of logproof, such as "{__version__}"', WRITER)
     return int(numbers[1]), int(numbers[2])
+
+
+def describe_other_release(writer: str) -> str | None:
+    """Why a saved run that passes now shows no fix, given its field `logproof`. None if this release has saved it.
+
+    Another release has other timings and defaults, so the same events or choices may miss a bug that is still there.
+    """
+    if writer == __version__:
+        return None
+    name = f"logproof {printable(writer)}" if writer else "an earlier release"
+    return f"{name} has saved it, and with logproof {__version__} it may just no longer reach its bug: search again"

@@ -92,6 +92,8 @@ def test_a_wrong_file_is_refused_with_the_place(change, error):
     [
         ({}, "the violation is gone from this run"),
         ({"fuzzer_version": "older"}, "the fuzzer client-metadata has changed"),
+        ({"logproof": "0.11.0"}, "logproof 0.11.0 has saved it"),
+        ({"options": {"bug": "metadata_forgotten"}, "choices": {}}, "metadata_forgotten is still injected"),
     ],
 )
 def test_a_run_that_passes_now_says_why_and_prints_its_stored_story(change, reason, tmp_path):
