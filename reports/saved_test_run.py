@@ -3,8 +3,7 @@
 from pathlib import Path
 from shlex import quote
 
-from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.outputs import PAGE, SAVED, check_output
+from logproof.checkers.host.files.outputs import PAGE, SCRIPTED_RUN, check_output, write_output
 from logproof.checkers.simulator.saved.scripted_run import save_scripted_run
 from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
@@ -28,16 +27,16 @@ def save_run(cluster: ScriptedCluster | RealCluster, path: str | Path) -> Path:
     page = stem.with_name(f"{stem.name}.html")
     stem.parent.mkdir(parents=True, exist_ok=True)
     check_output(page, PAGE)
-    check_output(file, SAVED)
     if isinstance(cluster, RealCluster):
         cluster.save_log(file.with_suffix(".log"))
         text = scripted_run_page(cluster.tell_whole_run(), cluster.failure, cluster.command, TEST_NAME.get())
-        write_atomically(page, text.encode())
+        write_output(page, PAGE, text.encode())
         return page
+    check_output(file, SCRIPTED_RUN)
     run = cluster.scripted_run
     save_scripted_run(run, file)
     told = tell_whole_run(run.plan, run.calls)
-    write_atomically(
-        page, scripted_run_page(told, run.failure, f"logproof replay {quote(str(file))}", run.test).encode()
+    write_output(
+        page, PAGE, scripted_run_page(told, run.failure, f"logproof replay {quote(str(file))}", run.test).encode()
     )
     return page

@@ -22,7 +22,7 @@ import pydot
 
 from logproof.checkers.explore.liveness.state_graph import StateGraph, search_for_graph, state_graph
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import GRAPH, write_output
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError, Violated
 from logproof.specs.language.instance import Instance
@@ -55,7 +55,7 @@ def export_graph(instance: Instance, path: Path, options: SearchOptions | None =
     if isinstance(exploration.verdict, Violated):
         raise UserError(f"--graph {path}: the states can't all be reached: {exploration.verdict.detail}")
     graph = to_networkx(state_graph(search, stutters=True))
-    write_atomically(path, writer(graph))
+    write_output(path, GRAPH, writer(graph))
     return ExportedGraph(path, graph.number_of_nodes(), graph.number_of_edges())
 
 

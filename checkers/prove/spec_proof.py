@@ -17,7 +17,13 @@ from typing import Final, NamedTuple
 from logproof.checkers.explore.selection import left_out
 from logproof.checkers.prove.beyond_induction import verdict_by_search
 from logproof.checkers.prove.every_size.explanation import Explanation, explain, reason_of, smallest
-from logproof.checkers.prove.every_size.hypotheses_file import Hypotheses, read_hypotheses, write_table
+from logproof.checkers.prove.every_size.hypotheses_file import (
+    Hypotheses,
+    cores_file_of,
+    read_cores,
+    read_hypotheses,
+    write_table,
+)
 from logproof.checkers.prove.every_size.obligations import (
     ROOM,
     Obligation,
@@ -178,8 +184,8 @@ def prove_safety(
     result = SpecProof(Holds(), theorem.instance, names, {name: instance.bounds[name] for name in fixed})
     if not names:
         return replace(result, verdict=Unknown("the spec has no invariant and no step property"))
-    cores_file = None if hypotheses_file is None else hypotheses_file.with_name(f"{hypotheses_file.stem}.cores.json")
-    cores = {} if cores_file is None else read_hypotheses(cores_file)
+    cores_file = None if hypotheses_file is None else cores_file_of(hypotheses_file)
+    cores = {} if cores_file is None else read_cores(cores_file)
     hints = None if cores_file is None else Hints(cores, learns=True)
     strategy = Strategy(effort_of(solver_effort), dict(stored), hints)
     result = attempt(theorem, result, strategy)
@@ -187,7 +193,8 @@ def prove_safety(
         with suppress(UserError):  # the folder may be read-only, and the cores only save time
             write_table(cores_file, hints.used())
     if hypotheses_file is not None and (strategy.hypotheses != stored or not hypotheses_file.exists()):
-        write_table(hypotheses_file, strategy.hypotheses)
+        with suppress(UserError):  # likewise
+            write_table(hypotheses_file, strategy.hypotheses)
     if isinstance(result.verdict, Holds):
         return replace(result, constant_sizes=Sizes(spec, result.fixed).constant_sizes)
     if isinstance(result.verdict, Unknown):

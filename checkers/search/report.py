@@ -6,7 +6,7 @@ from pathlib import Path
 from shlex import quote
 from typing import Final
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import RUN, write_output
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.choice_case import ChoiceCase
 from logproof.checkers.search.seeds import FailingRun
@@ -39,7 +39,7 @@ class FailureReport:
 
     def save(self, path: Path) -> str:
         """Returns the command that repeats the run. Raises UserError if the file can't be written."""
-        write_atomically(path, self.file_text.encode())
+        write_output(path, RUN, self.file_text.encode())
         return f"logproof replay {quote(str(path))}"
 
 

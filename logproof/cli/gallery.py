@@ -3,8 +3,7 @@
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
-from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.outputs import PAGE, check_output
+from logproof.checkers.host.files.outputs import PAGE, check_output, write_output
 from logproof.checkers.results.quantity import quantity
 from logproof.cli.options import add_verbose
 from logproof.cli.report import Report, emit, text_aside
@@ -63,7 +62,7 @@ def write_pages(folder: Path, names: list[str]) -> None:
         replayed = replay(load(FOLDER / f"{name}.json"))
         assert isinstance(replayed, Replayed), f"{name}: {replayed}"
         page = counterexample_page(replayed.instance, replayed.violated, f"logproof replay {name}")
-        write_atomically(folder / f"{name}.html", page.encode())
+        write_output(folder / f"{name}.html", PAGE, page.encode())
         entries.append((name, replayed.instance, replayed.violated))
-    write_atomically(folder / "index.html", index_page(entries).encode())
+    write_output(folder / "index.html", PAGE, index_page(entries).encode())
     print(f"wrote {quantity(len(names), 'page')} and {folder / 'index.html'}")

@@ -16,11 +16,12 @@ OUTPUTS: Final = {
     "--junit": outputs.JUNIT,
     "--out": outputs.HISTORY,
     "--plot": outputs.PLOT,
-    "--save": outputs.SAVED,
     "--svg": outputs.PICTURE,
     "--tls": outputs.CERTIFICATE,
 }
-"""The kind of file that each option writes."""
+"""The kind of file that each option writes. That of --save depends on the command."""
+WRITING_OPTIONS: Final = (*OUTPUTS, "--save", "--checkpoint", "--hypotheses", "--keep", "--scripts", "--spill")
+"""All options that name a file or a folder to write."""
 
 
 class AtLeast(Action):
@@ -53,8 +54,14 @@ def add_number(parser: _ActionsContainer, option: str, default: int | None, text
     parser.add_argument(option, type=int, action=AtLeast, const=least, default=default, metavar="N", help=text)
 
 
-def add_output(parser: _ActionsContainer, option: str, text: str) -> None:
-    parser.add_argument(option, type=Path, action=Writable, const=OUTPUTS[option], metavar="FILE", help=text)
+def add_output(parser: _ActionsContainer, option: str, text: str, kind: outputs.Output | None = None) -> None:
+    parser.add_argument(option, type=Path, action=Writable, const=kind or OUTPUTS[option], metavar="FILE", help=text)
+
+
+def named_outputs(arguments: Namespace) -> dict[str, Path]:
+    """The path of each given option that writes."""
+    values = {option: getattr(arguments, option.removeprefix("--"), None) for option in WRITING_OPTIONS}
+    return {option: value for option, value in values.items() if isinstance(value, Path)}
 
 
 def add_verbose(parser: _ActionsContainer, text: str) -> None:

@@ -4,8 +4,8 @@ from argparse import Namespace
 from functools import partial
 from shlex import quote
 
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.json_input import JsonFile
+from logproof.checkers.host.files.outputs import PICTURE, write_output
 from logproof.checkers.reference.fuzzers import fuzzer_of
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
@@ -66,7 +66,7 @@ def replay_subject(subject: Subject, saved: SavedChoices, arguments: Namespace) 
     )
     code = emit(report, arguments)
     if drawn is not None and arguments.svg is not None:
-        write_atomically(arguments.svg, run_svg(drawn).encode())
+        write_output(arguments.svg, PICTURE, run_svg(drawn).encode())
     if arguments.pdb and outcome.repeat is not None:
         debug_in_model(outcome.repeat)
     return code

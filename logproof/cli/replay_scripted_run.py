@@ -4,8 +4,8 @@ from argparse import Namespace
 from collections.abc import Iterator
 from shlex import quote
 
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.json_input import JsonFile
+from logproof.checkers.host.files.outputs import PICTURE, write_output
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.search.story import describe_violation
@@ -40,7 +40,7 @@ def replay_scripted_run(file: JsonFile, arguments: Namespace) -> int:
     )
     code = emit(report, arguments)
     if arguments.svg is not None:
-        write_atomically(arguments.svg, scripted_run_svg(run, saved.failure, saved.test).encode())
+        write_output(arguments.svg, PICTURE, scripted_run_svg(run, saved.failure, saved.test).encode())
     return code
 
 

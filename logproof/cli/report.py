@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, redirect_stdout
 from dataclasses import dataclass
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import PAGE, write_output
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import EXIT_CODES, UserError, VerdictName
 
@@ -38,7 +38,7 @@ def emit(report: Report, arguments: Namespace) -> int:
     """Write the page and print the report. Returns the exit code. Raises UserError if a file can't be written."""
     try:
         if report.page is not None and arguments.html is not None:
-            write_atomically(arguments.html, report.page().encode())
+            write_output(arguments.html, PAGE, report.page().encode())
     finally:  # after the page, which a closed pipe must not prevent
         for line in _output_lines(report, arguments):
             print(line)

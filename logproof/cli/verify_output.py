@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import JUNIT, write_output
 from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.runner import Result
 from logproof.cli.report import Report, emit, shows_text
@@ -31,7 +31,7 @@ def publish(
 
     try:
         if arguments.junit is not None:
-            write_atomically(arguments.junit, as_junit(results))
+            write_output(arguments.junit, JUNIT, as_junit(results))
     finally:  # after the file, which a closed pipe must not prevent
         code = emit(replace(report, page=page), arguments)
     if arguments.format == "github" and shows_text(arguments):

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.host.clock import now
+from logproof.checkers.host.files.outputs import RUN, free_name
 from logproof.checkers.verify.check import FailingSeed
 from logproof.checkers.verify.results.model_changes import ModelChanges
 from logproof.checkers.verify.results.runner import Result
@@ -76,7 +77,7 @@ class Stories:
     def _explain(self, seed: FailingSeed, rule: str) -> Explanation:
         """The story of a failing seed. It names the changed functions, unless the old code fails in the same way."""
         changes = self.changes.for_stories()
-        path = self.folder / f"{seed.fuzzer}-{seed.seed}.json"
+        path = free_name(self.folder / f"{seed.fuzzer}-{seed.seed}.json", RUN)
         try_old_code = partial(old_code.old_code_violates, changes, seed.fuzzer, seed.seed, rule, self.deadline)
         with ThreadPoolExecutor(1) as waiter:  # the old code runs in another process meanwhile
             is_older_fault = waiter.submit(try_old_code)

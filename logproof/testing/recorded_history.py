@@ -12,7 +12,6 @@ Source: the processes of Jepsen's histories.
 """
 
 import asyncio
-import shutil
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -42,7 +41,7 @@ from logproof.checkers.history.linearizability.models.own_model import OwnModel,
 from logproof.checkers.history.logs.producers import PRODUCER_NAME
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.host.begun import End, NothingExamined
-from logproof.checkers.host.files.outputs import HISTORY, check_output
+from logproof.checkers.host.files.outputs import HISTORY, check_output, write_output
 from logproof.checkers.host.places import calling_line
 from logproof.checkers.host.watched_world import watching
 from logproof.checkers.results.printable import printable
@@ -302,10 +301,7 @@ class RecordedHistory:
     def save(self, path: str | Path) -> None:
         """Copy what was recorded so far to a file of JSON lines, which `logproof check` can check later."""
         check_output(Path(path), HISTORY)
-        try:
-            shutil.copyfile(self._recorder.partial, path)
-        except OSError as error:
-            raise UserError(f"history.save({str(path)!r}): can't be written: {error.strerror or error}") from error
+        write_output(Path(path), HISTORY, self._recorder.partial.read_bytes())
         self._last_checks.note_saved()
 
     def _judge(self, end: End) -> None:
@@ -326,9 +322,9 @@ class RecordedHistory:
         if keep:
             self._recorder.finish()
         else:
-            self._recorder.close()
-            self._recorder.partial.unlink(missing_ok=True)
-            self.path.unlink(missing_ok=True)
+            self._recorder.discard()
+            if self.path.is_file():
+                self.path.unlink()  # an earlier run has kept it
 
     def _read(self, model: str | OwnModel | None = None) -> History:
         __tracebackhide__ = True

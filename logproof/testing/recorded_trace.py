@@ -10,8 +10,7 @@ from typing import Any
 import msgspec
 
 from logproof.checkers.host.begun import End, NothingExamined
-from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.outputs import TRACE, check_output
+from logproof.checkers.host.files.outputs import TRACE, check_output, write_output
 from logproof.checkers.host.watched_world import watching
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance
@@ -121,7 +120,7 @@ class RecordedTrace:
         check_output(Path(path), TRACE)
         lines = list(self._lines)
         self._last_checks.note_saved()
-        write_atomically(Path(path), b"".join(msgspec.json.encode(as_json(line)) + b"\n" for line in lines))
+        write_output(Path(path), TRACE, b"".join(msgspec.json.encode(as_json(line)) + b"\n" for line in lines))
 
     def _judge(self, end: End) -> None:
         """Raise AssertionError unless all steps have been saved, or pass the test's last checks."""

@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.files.atomic_write import explained_errors, write_atomically
+from logproof.checkers.host.files.atomic_write import explained_errors
 from logproof.checkers.host.files.json_input import Text
+from logproof.checkers.host.files.outputs import KAFKA_RUN, free_name, write_output
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.fault_sequences import describe_bounds
@@ -167,11 +168,11 @@ class Searcher:
             heading = f"{search.part.name}: {fault.finding or f'{NEW}, no finding explains it'} ({counts})"
             lines = heading, *describe_violation(violation), *end_of_story(story)
             name = f"{PREFIX}{search.part.name}-{fault.finding or 'new'}-{fault.property}.json"
-            path = (self.arguments.scripts or SCRIPTS) / name
+            path = free_name((self.arguments.scripts or SCRIPTS) / name, KAFKA_RUN)
             try:
                 with explained_errors(path):
                     path.parent.mkdir(parents=True, exist_ok=True)
-                write_atomically(path, saved.encode())
+                write_output(path, KAFKA_RUN, saved.encode())
                 command = self.replay_command(path)
             except UserError as error:
                 command = f"# {error}"

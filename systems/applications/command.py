@@ -10,8 +10,12 @@ from pathlib import Path
 from shlex import join
 from typing import NamedTuple
 
-from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.outputs import SAVED, check_output
+from logproof.checkers.host.files.outputs import (
+    SCENARIO,
+    free_name,
+    refuse_shared_files,
+    write_output,
+)
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import EXIT_CODES, UserError
 from logproof.cli.interruption import on_interrupt
@@ -76,7 +80,7 @@ def add(parser: ArgumentParser) -> None:
     add("--health-check", action="store_true", help="in production, it is restarted when its consumer has stopped")
     add("--fixed-partitions", action="store_true", help="in production, its input never gets more partitions")
     add("--scenario", type=Path, metavar="FILE", help="repeat a saved scenario instead of searching")
-    add("--save", type=Path, metavar="FILE", help=f"where a violation is saved ({DEFAULT_SCENARIO_FILE})")
+    add_output(parser, "--save", f"where a violation is saved ({DEFAULT_SCENARIO_FILE})", SCENARIO)
     add("--deep", action="store_true", help="faults at every request, and outages of five minutes")
     add("--max-seconds", type=float, metavar="N", help="end the search after this time, and say what is left")
     add("--keep-going", action="store_true", help="go on after a violation, and show one for each cause")
@@ -139,7 +143,9 @@ class SearchReporter:
 
     def __init__(self, arguments: Namespace) -> None:
         self.arguments = arguments
-        self.path: Path | None = arguments.save or (DEFAULT_SCENARIO_FILE if arguments.scenario is None else None)
+        self.path: Path | None = arguments.save
+        if arguments.save is None and arguments.scenario is None:
+            self.path = free_name(DEFAULT_SCENARIO_FILE, SCENARIO)
         self.search: Search | None = None
         self.saved_content = b""
         self.write_error = ""
@@ -152,7 +158,7 @@ class SearchReporter:
         content = search.findings[0].saved_run.encode() or encode_scenario(search.task, search.failure.script)
         if content != self.saved_content:
             try:
-                write_atomically(self.path, content)
+                write_output(self.path, SCENARIO, content)
                 self.saved_content = content
                 self.write_error = ""
             except UserError as error:
@@ -204,7 +210,7 @@ def run(arguments: Namespace) -> int:
     application = application_of(arguments)
     run_search = search_of(application, Mode(arguments.simulate, arguments.seeds, arguments.seed, saved, arguments.pdb))
     reporter = SearchReporter(arguments)
-    check_output(reporter.path, SAVED)
+    refuse_shared_files({"--save": reporter.path, "--html": arguments.html})
     with text_progress() as (show, latest):
 
         def progress(search: Search, text: str) -> None:

@@ -11,8 +11,8 @@ from typing import Annotated, Final, Literal, cast
 
 import msgspec
 
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.decompress import read_chunks
+from logproof.checkers.host.files.outputs import SCENARIO, write_output
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.applications.application import Message, Task, identity_of
 from logproof.systems.applications.baseline import ROUNDS_MAX
@@ -114,7 +114,7 @@ def bytes_of(data: Data) -> bytes | None:
 
 def save_scenario(path: Path, task: Task, script: Script) -> None:
     """Write a file. Raises UserError."""
-    write_atomically(path, encode_scenario(task, script))
+    write_output(path, SCENARIO, encode_scenario(task, script))
 
 
 def saved_fault(fault: RequestFault) -> SavedFault:

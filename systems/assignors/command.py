@@ -13,7 +13,7 @@ from logproof.checkers.assignors.histories import History
 from logproof.checkers.assignors.promises import BALANCES, parse_promises, rules_for
 from logproof.checkers.assignors.result import AssignorResult
 from logproof.checkers.assignors.search import Search, check_assignor
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import REFUTATION, write_output
 from logproof.checkers.host.load_spec import relative_subject, resolve_subject
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
@@ -63,7 +63,7 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument("--patience", type=float, metavar="SECONDS", help=text)
     text = "the time for the search (no limit; 35 for a consumer)"
     parser.add_argument("--max-seconds", type=float, metavar="SECONDS", help=text)
-    add_output(parser, "--save", "save the violations for `logproof replay`")
+    add_output(parser, "--save", "save the violations for `logproof replay`", REFUTATION)
     add_output(parser, "--html", "also write the report as an HTML page")
     add_verbose(parser, "also show the groups that refute what was not promised")
     consumers = parser.add_argument_group("consumers, which find the brokers in KAFKA_BOOTSTRAP_SERVERS or {bootstrap}")
@@ -126,7 +126,7 @@ def save(result: AssignorResult, target: str | Consumer, patience: float | None,
         patience=patience,
         refutations=refutations,
     )
-    write_atomically(path, msgspec.json.format(msgspec.json.encode(saved), indent=1) + b"\n")
+    write_output(path, REFUTATION, msgspec.json.format(msgspec.json.encode(saved), indent=1) + b"\n")
 
 
 def replay_command(path: Path, target: str | Consumer) -> str:

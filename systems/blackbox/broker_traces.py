@@ -1,12 +1,15 @@
 """`logproof verify --start --spec`: the check of the steps that the brokers have logged while the scripts ran."""
 
+import os
 import shlex
 import shutil
 from collections.abc import Sequence
+from itertools import filterfalse
 from pathlib import Path
 from typing import NamedTuple
 
 from logproof.checkers.host.files.atomic_write import explained_errors
+from logproof.checkers.host.files.outputs import numbered_names
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.blackbox.expected import NOT_CHECKED, TRACE, Entry, Expected
@@ -36,7 +39,8 @@ class TraceCheck:
         self._accepted = [
             entry.detail for entry in expected if entry.guarantee == TRACE and entry.detail != NOT_CHECKED
         ]
-        self._folder = folder
+        self._folder = next(filterfalse(os.path.lexists, numbered_names(folder)))
+        """A new folder, since nothing tells the copy of a node's trace from a file of the user's."""
 
     def run(self, traces: Sequence[NodeTrace]) -> CheckedTraces:
         """Check the traces of nodes that have ended. One that can't be read costs only this verdict."""

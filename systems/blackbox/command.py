@@ -8,8 +8,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from logproof.checkers.host.files.atomic_write import explained_errors, write_atomically
+from logproof.checkers.host.files.atomic_write import explained_errors
 from logproof.checkers.host.files.json_input import JsonFile
+from logproof.checkers.host.files.outputs import BROKER_SCRIPT, free_name, write_output
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.verify.results.coverage import Coverage, overall_verdict
@@ -86,12 +87,12 @@ def save(failure: Failure, arguments: Namespace) -> str:
     """Save a script. Returns the command that repeats it, or why there is none."""
     violation = failure.violation
     folder = arguments.scripts or SCRIPTS
-    path = folder / f"{violation.guarantee}-{violation.property}.json"
+    path = free_name(folder / f"{violation.guarantee}-{violation.property}.json", BROKER_SCRIPT)
     saved = SavedScript(failure.script, violation.guarantee, violation.property, arguments.nodes or 1)
     try:
         with explained_errors(path):
             folder.mkdir(parents=True, exist_ok=True)
-        write_atomically(path, saved.as_bytes())
+        write_output(path, BROKER_SCRIPT, saved.as_bytes())
     except UserError as error:
         return f"# {error}"
     return shlex.join(["logproof", "replay", str(path), *target_words(arguments)])

@@ -2,7 +2,7 @@
 
 from argparse import Namespace
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import HISTORY, write_output
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.cli.report import Report, emit
 from logproof.systems.audit.settings.report import describe_producer
@@ -21,7 +21,7 @@ def run(arguments: Namespace) -> int:
     outcome = cluster.finish()
     verdict: VerdictName = "violated" if any(outcome.harmed.values()) else "holds"
     if arguments.out is not None:
-        write_atomically(arguments.out, cluster.simulation.recorder.as_lines())
+        write_output(arguments.out, HISTORY, cluster.simulation.recorder.as_lines())
     story_lines = [f"{ms:>7,} ms  {text}" for ms, text in cluster.story]
     story = [{"ms": ms, "text": text} for ms, text in cluster.story]
     harmed = {str(harm): numbers for harm, numbers in outcome.harmed.items()}

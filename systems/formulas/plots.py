@@ -9,7 +9,7 @@ from typing import Any
 
 lazy from matplotlib.figure import Figure
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import PLOT, write_output
 from logproof.checkers.results.verdict import UserError
 
 
@@ -35,4 +35,4 @@ def plot_into(file: Path) -> Iterator[Any]:
         axes.legend(fontsize=8)
         metadata = {"Date": None, "Creator": "logproof"} if file.suffix == ".svg" else {"Software": "logproof"}
         figure.savefig(image, format=file.suffix.removeprefix("."), metadata=metadata, dpi=120)
-    write_atomically(file, image.getvalue())
+    write_output(file, PLOT, image.getvalue())

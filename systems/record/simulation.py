@@ -16,8 +16,7 @@ from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.host.files.outputs import HISTORY, check_output
+from logproof.checkers.host.files.outputs import HISTORY, check_output, write_output
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.bugs import bug_names, bugs_of
 from logproof.checkers.simulator.history.recorder import Recorder
@@ -71,7 +70,7 @@ def record_simulation(arguments: Namespace, given: dict[str, str], recipe: Recip
     entries = list(recorded.recorder.entries)
     for place, now_ms, event in entries[:1]:
         entries[0] = place, now_ms, replace(event, fields={**event.fields, **declaration(SENDS, PAUSES)})
-    write_atomically(arguments.out, Recorder(entries).as_lines())
+    write_output(arguments.out, HISTORY, Recorder(entries).as_lines())
     print_text(arguments, "the simulated reference cluster, with", *configuration)
     return figures_of(recorded, now() - started)
 
@@ -96,7 +95,7 @@ def record_settings(arguments: Namespace, given: Mapping[str, object], bug: str 
     settings = cast("Json", {"system": SIMULATION} | workload.as_json())
     description = Event("info", WORKLOAD, WORKLOAD, settings, fields=declaration(SENDS, PAUSES))
     header = -1, 0, description  # its place is before all others, at 0 ms
-    write_atomically(arguments.out, Recorder((header, *recorded.recorder.entries)).as_lines())
+    write_output(arguments.out, HISTORY, Recorder((header, *recorded.recorder.entries)).as_lines())
     return figures_of(recorded, now() - started)
 
 

@@ -11,6 +11,7 @@ from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.history import History
 from logproof.checkers.host.clock import now, sleep
+from logproof.checkers.host.files.outputs import HISTORY, check_output
 from logproof.reports.history_verdict.explanation import explanation
 from logproof.systems.brokers.kafka_cluster import SETTINGS
 from logproof.systems.system import OutcomeUnknown, Refused
@@ -73,6 +74,9 @@ class Reproduction(Protocol):
 
 def reproduce(reproduction: Reproduction, request: Request, report: Callable[[str], None]) -> Iterator[RoundResult]:
     """Play the rounds, and yield their results. Raises UserError if the software can't be started."""
+    if request.out is not None:
+        for number in range(1, len(request.cases) + 1):
+            check_output(history_path(request, number), HISTORY)
     with tempfile.TemporaryDirectory() as parent, reproduction.start(request.version) as play:
         for number, case in enumerate(request.cases, start=1):
             directory = Path(parent, f"t{number}")

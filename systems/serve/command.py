@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import CERTIFICATE, write_output
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.options import (
@@ -62,8 +62,6 @@ def run(arguments: Namespace) -> int:
     # A bad name has a port (one colon, unlike an IPv6 address), is blank, or has a space or a slash.
     if arguments.advertise and re.fullmatch(r"[^:]*:[^:]*|\s*|.*[\s/].*", arguments.advertise):
         raise UserError(f"--advertise {arguments.advertise}: must be a name or an address, without a port")
-    if arguments.tls and arguments.out and arguments.tls.resolve() == arguments.out.resolve():
-        raise UserError(f"--tls and --out both name {arguments.out}: each needs a file of its own")
     topics = [topic_in(text) for text in arguments.topic]
     registry = SchemaRegistry()
     messages = first_messages(arguments, registry)
@@ -163,7 +161,7 @@ async def serve(
         await control.create_topic(name, partitions)
     await listeners.open(arguments.host, arguments.port, arguments.advertise)
     if ca_certificate:
-        write_atomically(arguments.tls, ca_certificate)
+        write_output(arguments.tls, CERTIFICATE, ca_certificate)
     recorder = None if arguments.out is None else Recorder(arguments.out)
     recording = None if recorder is None else Recording(recorder.record)
     listeners.intercept = pass_through if recording is None else recording.intercept

@@ -1,7 +1,9 @@
 """An output replaces only logproof's own file of the same kind, and a result is printed although it can't be saved."""
 
+import os
 import stat
 from pathlib import Path
+from tempfile import NamedTemporaryFile
 
 import pytest
 
@@ -36,6 +38,8 @@ USERS_FILES = [
     '<?xml version="1.0"?>\n<testsuites name="pytest"/>\n',
     '<svg xmlns="http://www.w3.org/2000/svg"/>\n',
     "from logproof import Spec\n",
+    '{\n  "format": "logproof-servers", "version": 3, "kafka": "4.4.0",\n  "script": {}\n}\n',
+    '{\n "kind": "broker",\n "version": 3,\n "steps": ["plain send 0"]\n}\n',
 ]
 
 
@@ -92,12 +96,121 @@ def test_python_has_the_same_guard(history, trace):
     assert Path("mine.json").read_text() == USERS_FILES[0]
 
 
-def test_the_saved_files_of_releases_and_each_certificate_are_known():
-    names = "3793b38/files/scenario.json", "53927d07/files/refuted.json", "53927d07/files/script-lost.json"
-    assert all(outputs.SAVED.has_written(RELEASED / name) for name in names)
+KINDS = [kind for kind in vars(outputs).values() if isinstance(kind, outputs.Output)]
+
+
+@pytest.mark.parametrize(
+    ("name", "kind"),
+    [
+        ("3793b38/files/scenario.json", outputs.SCENARIO),
+        ("efd21ca1/files/scenario-8.json", outputs.SCENARIO),
+        ("61fba0aa/files/simulated.json", outputs.SCENARIO),
+        ("53927d07/files/refuted.json", outputs.REFUTATION),
+        ("53927d07/files/script-lost.json", outputs.BROKER_SCRIPT),
+        ("5e26a40/files/counterexample.json", outputs.COUNTEREXAMPLE),
+        ("5e26a40/files/run-spec.json", outputs.RUN),
+        ("efd21ca1/files/run-cluster.json", outputs.RUN),
+        ("53927d07/files/choices.json", outputs.RUN),
+        ("61fba0aa/files/kafka-run.json", outputs.KAFKA_RUN),
+        ("70b54521/files/scripted-2.json", outputs.SCRIPTED_RUN),
+        ("ce88a697/files/house.cores.json", outputs.CORES),
+        ("ce88a697/files/stored-shard/logproof-shard-1-of-1.json", outputs.SHARD),
+        ("efd21ca1/files/servers-2.json", None),  # the next ones are written by hand
+        ("53927d07/files/script-clients.json", None),
+        ("74aa100e/files/hypotheses.json", None),
+    ],
+    ids=lambda value: getattr(value, "noun", value),
+)
+def test_a_file_of_a_release_is_of_one_kind_at_most(name, kind):
+    assert [one for one in KINDS if one.has_written(RELEASED / name)] == ([kind] if kind else [])
+
+
+def test_a_saved_file_of_another_format_is_kept():
+    assert logproof("replay", "stale_fetch_response", "--save", "saved.json")[0] == 1
+    saved = Path("saved.json").read_bytes()
+    assert logproof(*BUG.split(), "--save", "saved.json") == (2, [])
+    assert Path("saved.json").read_bytes() == saved
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        f"{BUG} --save x --html x",
+        f"{BUG} --save x --html folder/../x",
+        f"{BUG} --save link --graph x",
+        f"{BUG} --checkpoint x --save x",
+        f"{BUG} --spill x --html x",
+        f"replay {LOST} --svg x --itf x",
+        "prove log_order --hypotheses x --save x",
+        "verify PART-2 --html x --junit x",
+        "app --input in --output out --html logproof-scenario.json -- true",
+    ],
+)
+def test_two_outputs_cannot_share_a_file(command, capsys):
+    Path("folder").mkdir()
+    Path("link").symlink_to("x")
+    assert logproof(*command.split()) == (2, [])
+    assert "each needs a file of its own" in capsys.readouterr().err
+    assert not Path("x").exists()
+
+
+def test_two_outputs_can_share_a_device():
+    assert logproof("replay", LOST, "--svg", "/dev/null", "--itf", "/dev/null")[0] == 1
+
+
+def test_an_open_stream_keeps_what_its_file_has():
+    with Path("log").open("a") as log:
+        print("earlier", file=log, flush=True)
+        assert logproof("replay", LOST, "--svg", f"/dev/fd/{log.fileno()}")[0] == 1
+    assert Path("log").read_text().startswith("earlier\n<svg")
+
+
+@pytest.mark.skipif(not os.access("/dev/shm", os.W_OK), reason="needs /dev/shm")  # noqa: S108
+def test_a_regular_file_among_the_devices_is_kept():
+    with NamedTemporaryFile("w", dir="/dev/shm") as file:
+        print("notes", file=file, flush=True)
+        assert logproof("replay", LOST, "--svg", file.name)[0] == 2
+        assert Path(file.name).read_text() == "notes\n"
+
+
+def test_a_file_that_appears_during_the_work_is_kept():
+    outputs.check_output(Path("page"), outputs.PAGE)
+    Path("page").write_text("notes")
+    with pytest.raises(api.UserError, match="so it is not replaced"):
+        outputs.write_output(Path("page"), outputs.PAGE, b"")
+    assert Path("page").read_text() == "notes"
+
+
+def test_a_name_that_logproof_chooses_avoids_other_files_and_is_used_again():
+    Path("a.json").write_text("notes")
+    Path("a-2.json").mkdir()
+    Path("a-3.json").symlink_to("elsewhere")
+    assert outputs.free_name(Path("a.json"), outputs.RUN) == Path("a-4.json")
+    Path("a-4.json").write_bytes((RELEASED / "53927d07/files/choices.json").read_bytes())
+    assert outputs.free_name(Path("a.json"), outputs.RUN) == Path("a-4.json")
+
+
+@pytest.mark.parametrize(
+    ("command", "name", "code"),
+    [
+        ("explore log_order --jobs 1 --checkpoint saved", "saved.new", 0),
+        ("prove log_order --hypotheses hints.json", "hints.cores.json", 0),
+        ("prove log_order --hypotheses hints.json", "hints.json", 2),
+        ("verify PART-2 --quick --jobs 1 --shard 1/1", "logproof-shard-1-of-1.json", 2),
+    ],
+)
+def test_a_file_with_a_derived_name_is_kept(command, name, code):
+    Path(name).write_text('{\n"reviewers": ["ann"]\n}\n')
+    assert logproof(*command.split())[0] == code
+    assert Path(name).read_text() == '{\n"reviewers": ["ann"]\n}\n'
+
+
+def test_a_certificate_is_known_unless_its_file_has_more():
     for _ in range(20):
         library("trustme").CA().cert_pem.write_to_path("ca.pem")
         assert outputs.CERTIFICATE.has_written(Path("ca.pem"))
+    library("trustme").CA().cert_pem.write_to_path("ca.pem", append=True)
+    assert not outputs.CERTIFICATE.has_written(Path("ca.pem"))
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")

@@ -1,11 +1,11 @@
 """Records a history while it happens, from many threads, as one line of JSON per event.
 
 The history is written to a file next to the requested one, with ".partial" added to its name, and renamed when the
-recording is complete. If the recording is interrupted, the partial file stays. It is a valid prefix of the recording at
-every moment: each line is passed to the operating system as a whole before the next one is numbered, and a line that
-was written only in part is cut off again. The format is that of docs/reference/history-format.md. An invoke must
-be recorded before the call that it stands for, and a completion after it; otherwise the order in real time means
-nothing.
+recording is complete. If the recording is interrupted, the partial file stays, and the next one adds "-2.partial".
+The partial file is a valid prefix of the recording at every moment: each line is passed to the operating system as a
+whole before the next one is numbered, and a line that was written only in part is cut off again. The format is that of
+docs/reference/history-format.md. An invoke must be recorded before the call that it stands for, and a completion after
+it; otherwise the order in real time means nothing.
 
 Left out: fsync; the file survives the program, not the machine.
 """
@@ -22,8 +22,8 @@ from typing import Literal, Self
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.files.atomic_write import copy_mode, is_replaceable
-from logproof.checkers.host.files.outputs import HISTORY, check_output
+from logproof.checkers.host.files.atomic_write import copy_mode, explained_errors, is_replaceable
+from logproof.checkers.host.files.outputs import HISTORY, check_output, numbered_names, refuse_other_file
 from logproof.checkers.results.verdict import UserError
 
 Completion = Literal["ok", "fail", "info"]
@@ -59,31 +59,38 @@ def line_of(event: Event, index: int, time: int) -> bytes:
     return json.dumps(line | dict(event.fields), separators=(",", ":")).encode() + b"\n"
 
 
+def create_partial_file(path: Path) -> tuple[Path, int]:
+    """A new file beside a path, and its descriptor. An existing one may be the only copy of another recording."""
+    names = numbered_names(path.with_name(f"{path.name}{PARTIAL}"))
+    while True:
+        partial = next(names)
+        with suppress(FileExistsError):
+            return partial, os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o666)
+
+
 class Recorder:
     """Records events to a file. Any thread may call it.
 
-    At the end of a `with` block that raises nothing, the recording replaces the requested file. Until the first event,
-    this file and an earlier partial one are left unchanged. A pipe or a device is written directly. Raises UserError if
-    the file can't be created or written. Every later event raises the error again, so that nothing continues
-    unrecorded.
+    At the end of a `with` block that raises nothing, the recording replaces the requested file, if it has any event.
+    A pipe or a device is written directly. Raises UserError if the file can't be created or written. Every later event
+    raises the error again, so that nothing continues unrecorded.
     """
 
     def __init__(self, path: Path) -> None:
         check_output(path, HISTORY)
         self.path = path
-        resolved = path.resolve()
-        self.partial = resolved.with_name(f"{resolved.name}{PARTIAL}") if is_replaceable(path) else path
+        self.partial = path
         """The file that has the events until the recording is complete."""
         self._lock = Lock()
         self._count = 0
         self._written_bytes = 0
         self._failure: UserError | None = None
-        try:
-            self._descriptor = os.open(self.partial, os.O_WRONLY | os.O_CREAT, 0o666)
-            if self._has_partial_file:
-                copy_mode(resolved, self._descriptor)
-        except (OSError, ValueError) as error:
-            raise UserError(f"{path}: can't be written: {getattr(error, 'strerror', None) or error}") from error
+        with explained_errors(path):
+            if is_replaceable(path):
+                self.partial, self._descriptor = create_partial_file(path.resolve())
+                copy_mode(path, self._descriptor)
+            else:
+                self._descriptor = os.open(path, os.O_WRONLY | os.O_APPEND)
         self._start = now()
 
     def __len__(self) -> int:
@@ -104,13 +111,12 @@ class Recorder:
     def _write(self, line: bytes) -> None:
         rest = memoryview(line)
         try:
-            if not self._written_bytes and self._has_partial_file:
-                os.ftruncate(self._descriptor, 0)  # an earlier partial file is kept until the first event
             while rest:
                 rest = rest[os.write(self._descriptor, rest) :]
         except OSError as error:
-            with suppress(OSError):
-                os.ftruncate(self._descriptor, self._written_bytes)
+            if self._has_partial_file:
+                with suppress(OSError):
+                    os.ftruncate(self._descriptor, self._written_bytes)
             self._failure = UserError(
                 f"{self.path}: the recording ends after event {self._count - 1}: {error.strerror}"
             )
@@ -141,9 +147,17 @@ class Recorder:
         self.close()
         if self._count and self._has_partial_file:
             try:
-                self.partial.replace(self.path.resolve())
-            except OSError as error:
-                raise UserError(f"{self.path}: can't be written: {error.strerror}; {self.partial_notice}") from error
+                refuse_other_file(self.path, HISTORY)
+                with explained_errors(self.path):
+                    self.partial.replace(self.path.resolve())
+            except UserError as error:
+                raise UserError(f"{error}; {self.partial_notice}") from error
+
+    def discard(self) -> None:
+        """Close the file and delete it. What the requested file has stays."""
+        self.close()
+        if self._has_partial_file:
+            self.partial.unlink(missing_ok=True)
 
     def __enter__(self) -> Self:
         return self

@@ -4,6 +4,7 @@ The old file stays until the new bytes are on the disk. A pipe or a device, such
 """
 
 import os
+import re
 import stat
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -11,7 +12,8 @@ from pathlib import Path
 
 from logproof.checkers.results.verdict import UserError
 
-DEVICES = Path("/dev")
+OPEN_STREAM = re.compile(r"/dev/std(in|out|err)|/(dev|proc/[^/]+)/fd/\d+")
+"""The names of streams that are open already. Each may stand for a regular file, which must keep what it has."""
 _unfinished: set[Path] = set()
 """The temporary files that exist now."""
 
@@ -25,7 +27,8 @@ def write_atomically(path: Path, data: bytes, *, is_durable: bool = True) -> Non
         if is_replaceable(path):
             _replace(path.resolve(), data, is_durable=is_durable)
         else:
-            path.write_bytes(data)
+            with path.open("ab") as stream:
+                stream.write(data)
 
 
 def refuse_unwritable(path: Path | None) -> None:
@@ -62,7 +65,7 @@ def is_replaceable(path: Path) -> bool:
         is_file = stat.S_ISREG(path.stat().st_mode)  # Path.is_file hides all errors
     except FileNotFoundError:
         is_file = True
-    return is_file and not path.is_relative_to(DEVICES)
+    return is_file and not OPEN_STREAM.fullmatch(str(path))
 
 
 def temporary_beside(path: Path) -> Path:

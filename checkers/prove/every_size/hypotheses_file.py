@@ -8,17 +8,34 @@ import json
 from collections.abc import Mapping
 from pathlib import Path
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.host.files.json_input import read_json
+from logproof.checkers.host.files.outputs import CORES, free_name
 
 Hypotheses = dict[str, tuple[str, ...]]
 
 
 def read_hypotheses(file: Path) -> Hypotheses:
-    """The entries of a file, which need not exist yet. Raises UserError if it has anything else."""
+    """The entries of a file, which need not exist yet. Raises UserError if it has anything else, or can't be made."""
     if not file.exists():
+        refuse_unwritable(file)
         return {}
-    return read_json(file).read(Hypotheses)
+    content = read_json(file)
+    hypotheses = content.read(Hypotheses)
+    for key in hypotheses:
+        if ": " not in key:
+            content.refuse('is no entry of a file of hypotheses, whose keys are like "ACTION: INVARIANT"', key)
+    return hypotheses
+
+
+def cores_file_of(hypotheses_file: Path) -> Path:
+    """NAME.cores.json beside NAME.json, or the next name that no other file has."""
+    return free_name(hypotheses_file.with_name(f"{hypotheses_file.stem}.cores.json"), CORES)
+
+
+def read_cores(file: Path) -> Hypotheses:
+    """The table of the `Hints` in a file, which need not exist yet. Raises UserError."""
+    return read_json(file).read(Hypotheses) if file.exists() and file.stat().st_size else {}
 
 
 def write_table(file: Path, table: Mapping[str, object]) -> None:

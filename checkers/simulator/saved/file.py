@@ -18,9 +18,9 @@ from typing import Any, Final, Literal
 import msgspec
 
 from logproof.checkers.counterexample import file_format
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.format_versions import WRITER, fitting_today, header, read_versioned
 from logproof.checkers.host.files.json_input import Integer, JsonFile, Text, read_json
+from logproof.checkers.host.files.outputs import RUN, write_output
 from logproof.checkers.results.violation import CheckKind
 from logproof.checkers.simulator.bugs import KNOWN_RUNS, OF_FUZZERS
 from logproof.checkers.simulator.plan import Plan, Replay
@@ -134,7 +134,7 @@ def known_run(bug: str) -> SavedRun | None:
 
 def save(failure: Failure, path: Path, origin: Origin | None = None) -> None:
     """Write the file completely or not at all. Raises UserError if it can't be written."""
-    write_atomically(path, to_json(failure, origin).encode())
+    write_output(path, RUN, to_json(failure, origin).encode())
 
 
 def to_json(failure: Failure, origin: Origin | None = None) -> str:

@@ -12,9 +12,9 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.format_versions import WRITER, fitting_today, header, read_versioned
 from logproof.checkers.host.files.json_input import Integer, JsonFile
+from logproof.checkers.host.files.outputs import SCRIPTED_RUN, write_output
 from logproof.checkers.simulator.plan import Plan, Replay
 from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_steps, step_as_json
 from logproof.checkers.simulator.saved.file import CLUSTER_VERSION, lay_out
@@ -70,7 +70,7 @@ def save_scripted_run(run: ScriptedRun, path: Path) -> None:
         "calls": [dict(zip(StoredCall.__struct_fields__, call, strict=False)) for call in run.calls],
         "events": list(map(step_as_json, run.plan.steps)),
     }
-    write_atomically(path, f"{lay_out(content)}\n".encode())
+    write_output(path, SCRIPTED_RUN, f"{lay_out(content)}\n".encode())
 
 
 def read_scripted_run(file: JsonFile) -> ScriptedRun:

@@ -11,8 +11,8 @@ from typing import Final, Literal, NamedTuple
 
 import msgspec
 
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.json_input import read_json
+from logproof.checkers.host.files.outputs import SHARD, write_output
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
 from logproof.checkers.verify.results.costs import expected_seconds
@@ -69,7 +69,7 @@ def checks_of(shard: Shard, checks: Sequence[GuaranteeCheck]) -> list[GuaranteeC
 
 def write_shard(path: Path, code: str, results: Iterable[Result]) -> None:
     checks = {result.check.name: (result.outcome, result.seconds) for result in results}
-    write_atomically(path, msgspec.json.encode(ShardFile("shard", 1, code, checks)))
+    write_output(path, SHARD, msgspec.json.encode(ShardFile("shard", 1, code, checks)))
 
 
 def read_shard(path: Path) -> ShardFile:

@@ -6,6 +6,7 @@ from functools import partial
 from importlib import import_module
 from typing import Final, NamedTuple
 
+from logproof.checkers.host.files.outputs import RUN
 from logproof.checkers.simulator.faults.recipes import FAULT_RECIPES
 from logproof.checkers.simulator.options import EVENTS, SHRINK_BUDGET
 from logproof.checkers.simulator.rebalances.questions import QUESTIONS
@@ -50,7 +51,7 @@ def add_shrinking(parser: ArgumentParser) -> None:
 def add_failing_run(parser: ArgumentParser) -> None:
     add_bug(parser)
     add_shrinking(parser)
-    add_output(parser, "--save", "save the failing run, for `logproof replay`")
+    add_output(parser, "--save", "save the failing run, for `logproof replay`", RUN)
     add_output(parser, "--html", "also write the failing run as an HTML page")
     add_verbose(parser, "show all its events, and the states of the spec")
 
@@ -75,7 +76,7 @@ def add_fuzzer(parser: ArgumentParser) -> None:
     parser.add_argument("--property", metavar="NAME", help="go on after other violations, to find one of this property")
     add_bug(parser)
     add_shrinking(parser)
-    add_output(parser, "--save", "save the failing run, for `logproof replay`")
+    add_output(parser, "--save", "save the failing run, for `logproof replay`", RUN)
     add_output(parser, "--html", "also write the failing run as an HTML page")
 
 

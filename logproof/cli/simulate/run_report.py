@@ -6,7 +6,7 @@ from argparse import Namespace
 from shlex import quote
 
 from logproof.checkers.counterexample.itf import to_itf
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import ITF, PAGE, PICTURE, write_output
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError, Violated
 from logproof.checkers.results.violation import Violation
@@ -68,9 +68,9 @@ def write_drawings(failure: Failure, story: Story, arguments: Namespace, command
     options = vars(arguments)
     if arguments.html or options.get("svg"):
         if arguments.html:
-            write_atomically(arguments.html, run_page(story, command).encode())
+            write_output(arguments.html, PAGE, run_page(story, command).encode())
         if options.get("svg"):
-            write_atomically(arguments.svg, run_svg(story).encode())
+            write_output(arguments.svg, PICTURE, run_svg(story).encode())
     if options.get("itf") and checker is None:
         raise UserError(f"--itf {arguments.itf}: ITF has the states of a spec, and no spec has found this; use --html")
     if checker is not None and (options.get("itf") or arguments.verbose):
@@ -80,4 +80,4 @@ def write_drawings(failure: Failure, story: Story, arguments: Namespace, command
             drawing = draw(checker.oracle.instance, violated, terminal_look(full=False))
             print_text(arguments, "", title, drawing.removesuffix("\n"))
         if options.get("itf"):
-            write_atomically(arguments.itf, json.dumps(to_itf(checker.oracle.instance, violated), indent=1).encode())
+            write_output(arguments.itf, ITF, json.dumps(to_itf(checker.oracle.instance, violated), indent=1).encode())

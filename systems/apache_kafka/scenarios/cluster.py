@@ -12,7 +12,7 @@ from typing import Any, Final, Self
 
 from logproof.checkers.host.begun import End, Judges, begin
 from logproof.checkers.host.cache_folder import cache_folder
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import EVENT_LOG, write_output
 from logproof.checkers.reference.offsets.rules import COMMITS_COVER_ONLY_PROCESSED_RECORDS
 from logproof.checkers.results.excuses import collect_excuses
 from logproof.checkers.results.printable import printable
@@ -297,7 +297,7 @@ class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldM
     def save_log(self, path: Path) -> None:
         run = self.kafka_run
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(path, "".join(f"{line}\n" for line in lines_of(run, run.cluster.events)).encode())
+        write_output(path, EVENT_LOG, "".join(f"{line}\n" for line in lines_of(run, run.cluster.events)).encode())
 
     def _keep_log(self) -> str:
         draw = DRAW_RUN.get()

@@ -11,7 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.outputs import HISTORY, write_output
 from logproof.systems.apache_kafka.classes.build import find_build
 from logproof.systems.apache_kafka.clients.history import history_of
 from logproof.systems.apache_kafka.servers.former_coordinators import OFFSETS
@@ -258,7 +258,7 @@ class SimulatedReproduction:
         if missed := [event.words[0] for event in record.events if event.kind == "missed:"]:
             raise NoVerdict(f"this step was not possible: {missed[0]}")
         events = list(events_of(record, record.script.programs).values())
-        write_atomically(current.history_path, history_of(events, whole_logs(record), ends_transactions=True))
+        write_output(current.history_path, HISTORY, history_of(events, whole_logs(record), ends_transactions=True))
         was_seen = any(symptom.finding == self.name for symptom in record.symptoms)
         heading = f"{'SEEN' if was_seen else 'not seen'}; digest of the run: {record.digest}"
         violations = [str(symptom.violation) for symptom in record.symptoms]

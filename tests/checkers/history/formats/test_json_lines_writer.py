@@ -127,11 +127,32 @@ def test_a_recording_that_breaks_off_stays_beside_what_was_there(tmp_path: Path)
     path = tmp_path / "h.jsonl"
     path.write_text(EARLIER, encoding="utf-8")
     recorder = Recorder(path)
-    recorder.partial.write_text("of an earlier one, and longer than a line of what is recorded\n" * 9, encoding="utf-8")
     with pytest.raises(AssertionError, match="fields of the line's own"), recorder:
         recorder.record(Event("info", "a", "crash", fields={"f": recorder.record(Event("info", "a", "crash"))}))
     assert (EARLIER, 1) == (path.read_text(), len(lines(recorder.partial)))
     assert f"what was recorded until then, events: 1, is in {tmp_path}/h.jsonl.partial" == recorder.partial_notice
+
+
+def test_each_interrupted_recording_stays_when_a_later_one_ends(tmp_path: Path) -> None:
+    path = tmp_path / "h.jsonl"
+    for name in "first", "second":
+        recorder = Recorder(path)
+        recorder.record(Event("info", name, "crash"))
+        recorder.close()
+    assert recorder.partial_notice.endswith("h.jsonl-2.partial")
+    with Recorder(path) as recorder:
+        recorder.record(Event("info", "third", "crash"))
+    found = {file.name: [line["process"] for line in lines(file)] for file in tmp_path.iterdir()}
+    assert found == {"h.jsonl.partial": ["first"], "h.jsonl-2.partial": ["second"], "h.jsonl": ["third"]}
+
+
+def test_a_file_that_appears_during_a_recording_stays(tmp_path: Path) -> None:
+    recorder = Recorder(tmp_path / "h.jsonl")
+    recorder.record(Event("info", "a", "crash"))
+    recorder.path.write_text("notes")
+    with pytest.raises(UserError, match=r"so it is not replaced.*is in .*h\.jsonl\.partial"):
+        recorder.finish()
+    assert (recorder.path.read_text(), len(lines(recorder.partial))) == ("notes", 1)
 
 
 def test_a_link_keeps_pointing_at_what_is_recorded(tmp_path: Path) -> None:
