@@ -40,14 +40,18 @@ def path_of(name: str, cache_key: CacheKey) -> Path:
 
 def cache_folder() -> Path:
     """The folder of the compiled specs."""
-    chosen = os.environ.get("LOGPROOF_CACHE")
-    home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    folder = Path(chosen) if chosen else home / "logproof"
-    with suppress(OSError):
+    with suppress(OSError, RuntimeError):  # the latter if the user has no home folder
+        chosen = os.environ.get("LOGPROOF_CACHE")
+        folder = Path(chosen or Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "logproof"))
         folder.mkdir(parents=True, exist_ok=True)
         if os.access(folder, os.W_OK):
             return folder
-    folder = Path(tempfile.gettempdir()) / f"logproof-{os.getuid()}"
+    try:
+        folder = Path(tempfile.gettempdir()) / f"logproof-{os.getuid()}"
+    except FileNotFoundError:
+        raise UserError(
+            "neither a cache nor a temporary folder can be written: set TMPDIR to a directory that can"
+        ) from None
     folder.mkdir(mode=0o700, exist_ok=True)
     status = folder.lstat()
     if not S_ISDIR(status.st_mode) or status.st_uid != os.getuid() or status.st_mode & (S_IWGRP | S_IWOTH):

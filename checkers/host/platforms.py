@@ -4,7 +4,6 @@ The engines call the C library, map memory and measure it as POSIX systems do. T
 bits wide and little-endian, and llvmlite, which generates it, is built for x86-64 and ARM64.
 """
 
-import os
 import platform
 import sys
 
@@ -20,8 +19,3 @@ def describe_unsupported() -> str | None:
     here = f"{sys.platform} on {platform.machine()} with a {bits}-bit Python"
     hint = "WSL 2" if sys.platform in ("win32", "cygwin") else "a Linux container or virtual machine"
     return f"logproof needs Linux or macOS on x86-64 or ARM64 with a 64-bit Python, but this is {here}: use {hint}."
-
-
-def processors() -> int:
-    """How many processors this process may use."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1

@@ -22,8 +22,6 @@ from multiprocessing.connection import Connection, wait
 from threading import Lock, Thread, get_ident
 from typing import Any, Final
 
-from logproof.checkers.host.platforms import processors as processors  # noqa: PLC0414
-
 RECORDING: Final = "logproof.checkers.host.recording"
 PRELOADED: Final = [
     "numpy",

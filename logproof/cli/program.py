@@ -8,7 +8,7 @@ import gc
 import io
 import os
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Buffer, Callable, Sequence
 
 COMMANDS_WITH_SYSTEMS = ("record", "systems", "findings", "groups", "serve")
 """The commands that handle Ctrl-C themselves, because they must stop the systems that they started."""
@@ -18,11 +18,36 @@ NEW_OBJECTS_MAX = 150_000
 """Python looks for garbage after this many. With its own 700, it would do that hundreds of times during the imports."""
 
 
+class ErrorStream(io.FileIO):
+    """Standard error. It has only progress and explanations, so a failure to write them must not change the verdict."""
+
+    def write(self, data: Buffer, /) -> int:
+        try:
+            return super().write(data)
+        except OSError:
+            return len(bytes(data))
+
+
+def open_standard_streams() -> None:
+    """Let a closed stream be /dev/null. Otherwise, the next file that is opened would get what is printed."""
+    for descriptor, name in enumerate(("stdin", "stdout", "stderr")):
+        if getattr(sys, name) is None:
+            os.dup2(os.open(os.devnull, os.O_RDWR), descriptor)
+            os.set_inheritable(descriptor, True)  # noqa: FBT003
+            stream = open(descriptor, "w" if descriptor else "r", encoding="utf-8", closefd=False)  # noqa: SIM115
+            setattr(sys, name, stream)
+            setattr(sys, f"__{name}__", stream)
+    if (original := sys.__stderr__) is not None and sys.stderr is original:
+        errors = io.BufferedWriter(ErrorStream(original.fileno(), "w", closefd=False))
+        sys.stderr = io.TextIOWrapper(errors, original.encoding, line_buffering=True)
+
+
 def main() -> int:
     """Run the command that the arguments name, and return its exit code."""
     gc.set_threshold(NEW_OBJECTS_MAX)
     if sys.argv[1:2] == ["explore"]:  # it starts no program that would inherit this
         os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # numpy's idle threads spin while it is imported
+    open_standard_streams()
     codecs.register_error("look-alikes", replace_by_look_alikes)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):

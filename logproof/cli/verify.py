@@ -18,7 +18,8 @@ import msgspec
 
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.worker_processes import prepare_processes, processors
+from logproof.checkers.host.resources import default_processes
+from logproof.checkers.host.worker_processes import prepare_processes
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import PAIRS, CheckOutcome, GuaranteeCheck
@@ -85,7 +86,9 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--max-seconds", type=float, metavar="N", help="stop after this time; checks that are not done are unknown"
     )
-    add_number(parser, "--jobs", default=None, text="how many processes run checks (default: one for each processor)")
+    add_number(
+        parser, "--jobs", default=None, text="how many processes run checks (default: as processors and memory allow)"
+    )
     add_output(parser, "--html", "also write an HTML report with everything that was checked")
     add_output(parser, "--junit", "also write a JUnit report")
     text = "github adds annotations for what has failed, and a job summary (text)"
@@ -221,7 +224,7 @@ def find_advice(
     if not is_edit or any(outcome.is_violation or is_about_gone_name(outcome.problem) for outcome in outcomes):
         return None
     print("Looking for code of the edit that no run reaches ...", file=sys.stderr)
-    return advice_on(changes, kept, arguments.effort, deadline, arguments.jobs or processors())
+    return advice_on(changes, kept, arguments.effort, deadline, arguments.jobs or default_processes())
 
 
 def results_of_advice(advice: Advice, ids: frozenset[str], resources: Resources, kept: KeptResults) -> list[Result]:

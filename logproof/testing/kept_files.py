@@ -4,10 +4,25 @@ import os
 import re
 from hashlib import sha256
 from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    import pytest
 
 UNSAFE = re.compile(r"[^\w.=+-]+")
 NAME_MAX = 120
 """How many bytes the name of a test may have in the name of a file. File systems allow 255 in all."""
+
+
+def folder_in_cache(config: pytest.Config) -> Path | None:
+    """Our folder in pytest's cache. None if there is no cache, or it can't be written, as in a read-only checkout."""
+    if not hasattr(config, "cache"):
+        return None
+    try:
+        folder = config.cache.mkdir("logproof")
+    except OSError:
+        return None
+    return folder if os.access(folder, os.W_OK) else None
 
 
 def name_of_file(test: str, ending: str) -> str:

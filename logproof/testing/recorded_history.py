@@ -42,6 +42,7 @@ from logproof.checkers.history.logs.producers import PRODUCER_NAME
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.host.begun import End, NothingExamined
 from logproof.checkers.host.files.outputs import HISTORY, check_output, write_output
+from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.host.places import calling_line
 from logproof.checkers.host.watched_world import watching
 from logproof.checkers.results.printable import printable
@@ -107,7 +108,7 @@ class Call:
         self._process = None
         text = None
         if error is not None:
-            text = str(error) or type(error).__name__
+            text = without_secrets(str(error)) or type(error).__name__
         fields = {**self._invocation.fields, CALL: {}, **fields}
         self._history.record(Event(outcome, process, self._function, value, text, fields))
         if outcome != "info":
@@ -127,7 +128,7 @@ class Call:
         if self._process is None:
             return
         if error is not None:
-            self.unknown(f"{type(error).__name__}: {error}")
+            self.unknown(f"{type(error).__name__}: {without_secrets(str(error))}")
         elif self._invocation.result != "required":
             self.ok()
         else:

@@ -23,8 +23,9 @@ from logproof.checkers.simulator.scripted.surroundings import (
 )
 from logproof.outer_tools import MODES, load
 from logproof.testing.kafka_option import HAS_KAFKA
-from logproof.testing.kept_files import name_of_file, shorten_path
+from logproof.testing.kept_files import folder_in_cache, name_of_file, shorten_path
 from logproof.testing.plugin_names import attribute_of, option_of
+lazy from logproof.checkers.host.cache_folder import cache_folder
 
 KAFKA: Final = attribute_of("kafka")
 """The name under which `config.getoption` has the value of `--kafka`."""
@@ -147,7 +148,7 @@ def note_missing(missing: set[str], run: Any, *, has_other_faults: bool = False)
 
 
 def file_in_cache(item: pytest.Item) -> Path:
-    return item.config.cache.mkdir("logproof") / name_of_file(item.nodeid, ".run.json")
+    return (folder_in_cache(item.config) or cache_folder()) / name_of_file(item.nodeid, ".run.json")
 
 
 def draw_run(cluster: Any, path: Path) -> Path:

@@ -119,17 +119,17 @@ class Task:
 class Application:
     """How an application is run, and where its effects are if they are in no topic."""
 
-    command: tuple[str, ...]
+    command: tuple[str, ...] = field(repr=False)
     effects: Callable[[Path], Iterable[object]] | None = None
     """Gets the directory of a trial, and returns what was written: whole payloads, or the values of the id field."""
-    environment: Mapping[str, str] = field(default_factory=dict)
+    environment: Mapping[str, str] = field(default_factory=dict, repr=False)
     patience: float = 15.0
     """The seconds beyond its own pace after which an application without a new output, commit or fault is stuck."""
     port: int = 0
     """The port of the first broker, if the application knows only one address."""
-    feed: str | None = None
+    feed: str | None = field(default=None, repr=False)
     """A command of the shell that hands over one record, and exits with 0 if it was accepted."""
-    decode: str | None = None
+    decode: str | None = field(default=None, repr=False)
     """A command of the shell that turns one payload into JSON."""
     has_health_check: bool = False
     """Whether something restarts a process that has stopped its work without an exit."""

@@ -16,6 +16,7 @@ from logproof.checkers.host.files.outputs import (
     refuse_shared_files,
     write_output,
 )
+from logproof.checkers.host.masking import COMMAND, masked_words, without_secrets
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import EXIT_CODES, UserError
 from logproof.cli.interruption import on_interrupt
@@ -25,7 +26,6 @@ from logproof.systems.applications.application import EXPECTATIONS, PROMISES, Ap
 from logproof.systems.applications.modes import Mode, search_of
 from logproof.systems.applications.process import printed_effects
 from logproof.systems.applications.records import read_lines, with_input
-from logproof.systems.faults.secrets import COMMAND
 from logproof.systems.schema_registry.avro import read_schemas
 from logproof.systems.wire.topic_option import topic_in
 lazy from logproof.reports.progress import text_progress
@@ -85,7 +85,7 @@ def add(parser: ArgumentParser) -> None:
     add("--max-seconds", type=float, metavar="N", help="end the search after this time, and say what is left")
     add("--keep-going", action="store_true", help="go on after a violation, and show one for each cause")
     add("--keep", type=Path, metavar="DIRECTORY", help="keep the logs, files and topics of each run in this directory")
-    add("--jobs", type=int, metavar="N", help="how many scenarios run at once (6 or 12 for each core; 1 if simulated)")
+    add("--jobs", type=int, metavar="N", help="how many scenarios run at once (up to 12 for each core; 1 if simulated)")
     add(
         "--patience",
         type=float,
@@ -174,12 +174,13 @@ class SearchReporter:
         if self.search.findings[0].saved_run:
             words.append("--simulate")
         words += ["--scenario", str(path)]
+        shown = (lambda _: COMMAND) if is_for_a_file else without_secrets
         for name, default in REPEATED_OPTIONS.items():
             if (value := getattr(arguments, name.replace("-", "_"))) != default:
-                words += [f"--{name}", COMMAND if is_for_a_file and name in OWN_COMMANDS else str(value)]
+                words += [f"--{name}", shown(str(value)) if name in OWN_COMMANDS else str(value)]
         if arguments.health_check:
             words.append("--health-check")
-        return printable(join([*words, "--", *([COMMAND] if is_for_a_file else arguments.program)]))
+        return printable(join([*words, "--", *([COMMAND] if is_for_a_file else masked_words(arguments.program))]))
 
     def report(self, search: Search) -> Report:
         command = self.command(is_for_a_file=False)

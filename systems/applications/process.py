@@ -9,8 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.masking import note_secrets, without_secrets
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.faults.secrets import note_secrets, without_secrets
 
 TAIL_BYTES = 32 << 10
 TAIL_LINES = 12
@@ -29,7 +29,8 @@ def require_program(command: Sequence[str]) -> None:
     if not command:
         raise UserError("name the command that starts the application, as in: -- python worker.py")
     if shutil.which(command[0]) is None:
-        raise UserError(f"{command[0]!r} is not a program on the PATH; give the program and each argument by itself")
+        program = without_secrets(command[0])
+        raise UserError(f"{program!r} is not a program on the PATH; give the program and each argument by itself")
 
 
 def last_lines(output: Path) -> str:
@@ -61,8 +62,8 @@ def output_of(command: str, variables: Mapping[str, str], given: bytes = b"") ->
             timeout=COMMAND_SECONDS,
             check=False,
         )
-    except subprocess.TimeoutExpired as error:
-        raise CommandFailed(f"it took more than {COMMAND_SECONDS:.0f} s") from error
+    except subprocess.TimeoutExpired:  # its message has the command
+        raise CommandFailed(f"it took more than {COMMAND_SECONDS:.0f} s") from None
     if process.returncode:
         raise CommandFailed(describe_exit(process.returncode, without_secrets(process.stderr.decode(errors="replace"))))
     return process.stdout

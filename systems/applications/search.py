@@ -9,12 +9,14 @@ import asyncio
 import os
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
-from logproof.checkers.host.worker_processes import processors
+import psutil
+
+from logproof.checkers.host.resources import fitting_in_memory, processors
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError, VerdictName
@@ -50,6 +52,8 @@ EXAMINED_MAX: Final = 3
 """How many violations are repeated in search of one that repeats every time."""
 JOBS_PER_CORE = 6
 JOBS_MAX = 64
+SAMPLE_SECONDS: Final = 0.25
+"""How often the memory of the first runs is measured."""
 LIGHT_SECONDS: Final = 1.0
 """An application whose run without faults takes less of the CPU gets twice as many jobs, since it mostly waits."""
 NO_KILL_BETWEEN_WRITES: Final = NotExamined(
@@ -239,6 +243,32 @@ def children_cpu_seconds() -> float:
     return times.children_user + times.children_system
 
 
+def children_bytes() -> int:
+    """The memory of all processes below this one."""
+    total = 0
+    for child in psutil.Process().children(recursive=True):
+        with suppress(psutil.Error):  # it has ended meanwhile
+            total += child.memory_info().rss
+    return total
+
+
+async def peak_bytes_during(work: Awaitable[object]) -> int:
+    """The most memory that the processes have taken which some work starts."""
+    samples = [children_bytes()]
+
+    async def sample() -> None:
+        while True:
+            await asyncio.sleep(SAMPLE_SECONDS)
+            samples.append(children_bytes())
+
+    sampler = asyncio.create_task(sample())
+    try:
+        await work
+    finally:
+        sampler.cancel()
+    return max(samples) - samples[0]
+
+
 class Searcher:
     """One search."""
 
@@ -340,12 +370,13 @@ class Searcher:
         if not script and not search.task.is_fed:
             runs.append(probe())
         cpu_seconds_before = children_cpu_seconds()
-        await all_of(runs, until=lambda: any(result.doubt for result in baselines))
+        peak_bytes = await peak_bytes_during(all_of(runs, until=lambda: any(result.doubt for result in baselines)))
         is_light = children_cpu_seconds() - cpu_seconds_before < LIGHT_SECONDS * len(runs)
-        may_add_jobs = self.options.jobs is None and not self.application.port
+        may_choose_jobs = self.options.jobs is None and not self.application.port
         is_first_time = not search.task.spares_a_message  # `learn` sets that for its second call
-        if is_light and may_add_jobs and is_first_time:
-            self.jobs *= 2
+        if may_choose_jobs and is_first_time:
+            bytes_each = 2 * peak_bytes // len(runs)  # a scenario may have two instances
+            self.jobs = fitting_in_memory(2 * self.jobs if is_light else self.jobs, bytes_each)
             self.slots = asyncio.Semaphore(self.jobs)
         return agreed(baselines[0], baselines[-1])
 

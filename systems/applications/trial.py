@@ -14,6 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, mkdtemp
 from typing import Final, NamedTuple
 
+from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.applications.aim import Aim
 from logproof.systems.applications.application import Application, Message, Task
@@ -547,7 +548,7 @@ class Trial:
                 self._effects = [Output(topic="", partition=0, key=None, value=value) for value in values]
                 self.effects_error = ""
             except CommandFailed as error:
-                self.effects_error = str(error)
+                self.effects_error = without_secrets(str(error))
             self._next_effects_at = started_at + self.runtime.effects_interval(
                 self.clock() - started_at, started_at - self.traffic.active_at
             )

@@ -8,12 +8,12 @@ from logproof.checkers.assignors.promises import parse_promises
 from logproof.checkers.assignors.result import AssignorResult
 from logproof.checkers.assignors.search import check_assignor, check_groups
 from logproof.checkers.host.awaiting import is_loop_running
+from logproof.checkers.host.masking import COMMAND
 from logproof.systems.assignors.assumptions import assuming, parse_assumptions
 from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.plain_group import from_plain
 from logproof.systems.assignors.report import AssignorReport
 from logproof.systems.assignors.subjects import effort_for, open_subject
-from logproof.systems.faults.secrets import COMMAND
 
 
 def assert_assignor_holds(  # noqa: PLR0913 - those of the command

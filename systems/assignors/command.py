@@ -15,6 +15,7 @@ from logproof.checkers.assignors.result import AssignorResult
 from logproof.checkers.assignors.search import Search, check_assignor
 from logproof.checkers.host.files.outputs import REFUTATION, write_output
 from logproof.checkers.host.load_spec import relative_subject, resolve_subject
+from logproof.checkers.host.masking import COMMAND, masked_words
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.options import add_flag, add_list, add_number, add_output, add_verbose, parse_settings
@@ -26,7 +27,6 @@ from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.plain_group import from_plain, to_plain
 from logproof.systems.assignors.report import AssignorReport
 from logproof.systems.assignors.subjects import effort_for, open_subject
-from logproof.systems.faults.secrets import COMMAND
 from logproof.version import __version__
 
 
@@ -134,7 +134,8 @@ def replay_command(path: Path, target: str | Consumer) -> str:
     words = ["logproof", "replay", str(path)]
     if isinstance(target, Consumer):
         variables = [f"{name}={value}" for name, value in target.environment.items()]
-        words += ["--consumer", join(["env", *variables, *target.command] if variables else target.command)]
+        command = ["env", *variables, *target.command] if variables else target.command
+        words += ["--consumer", join(masked_words(command))]
     return printable(join(words))
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 class Consumer:
     """How to start a consumer. `topics` are created first, for one that subscribes to a pattern."""
 
-    command: tuple[str, ...]
-    environment: Mapping[str, str] = field(default_factory=dict)
+    command: tuple[str, ...] = field(repr=False)
+    environment: Mapping[str, str] = field(default_factory=dict, repr=False)
     port: int = 0
     topics: tuple[str, ...] = ()

@@ -29,6 +29,7 @@ from logproof.checkers.assignors.subject import (
     UnplayableGroup,
     is_large,
 )
+from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.results.verdict import UserError
 from logproof.model.group.assignors.assignment import Assignment, Group
 from logproof.systems.assignors import worker
@@ -117,7 +118,7 @@ class PythonProcess:
             self.close()
             raise AssignorOutOfMemory(response.fatal_error)
         if response.error:
-            raise AssignorError(response.error)
+            raise AssignorError(without_secrets(response.error))
         return response
 
     def _receive(self, cpu_seconds: float, wait_seconds: float) -> Response:

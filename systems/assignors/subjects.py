@@ -10,10 +10,10 @@ from typing import Final
 
 from logproof.checkers.assignors.search import DEEP_FACTOR, Effort
 from logproof.checkers.assignors.subject import Subject
+from logproof.checkers.host.masking import program_name
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.assignors.consumer_command import Consumer
 from logproof.systems.assignors.python_process import PythonProcess
-from logproof.systems.faults.secrets import program_name
 lazy from logproof.systems.assignors.consumer import ConsumerProcess
 
 PYTHON_PATIENCE: Final = 1.0

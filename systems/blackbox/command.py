@@ -11,6 +11,7 @@ from typing import NamedTuple
 from logproof.checkers.host.files.atomic_write import explained_errors
 from logproof.checkers.host.files.json_input import JsonFile
 from logproof.checkers.host.files.outputs import BROKER_SCRIPT, free_name, write_output
+from logproof.checkers.host.masking import COMMAND, without_secrets
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.verify.results.coverage import Coverage, overall_verdict
@@ -33,7 +34,6 @@ from logproof.systems.blackbox.steps import SavedScript, other_endings, read_scr
 from logproof.systems.blackbox.suite import REPEATS, Failure, Verdict, obstacle, verify
 from logproof.systems.blackbox.targets import StartedNodes, TargetOptions
 from logproof.systems.faults.command import PLACEHOLDER
-from logproof.systems.faults.secrets import COMMAND
 from logproof.systems.kafka_client.command_config import connection_settings
 
 
@@ -77,6 +77,7 @@ def target_words(arguments: Namespace) -> list[str]:
     """The options that name the broker."""
     names = "start", "bootstrap", "nodes", "patience", "command_config"
     given = {f"--{name.replace('_', '-')}": getattr(arguments, name) for name in names}
+    given["--start"] = arguments.start and without_secrets(arguments.start)
     words = [word for option, value in given.items() if value is not None for word in (option, str(value))]
     if arguments.in_memory:
         words.append("--in-memory")
@@ -141,7 +142,7 @@ def trace_check_of(arguments: Namespace, expected: Expected) -> TraceCheck | Non
 
 def command_for(verdict: Verdict, replays: Mapping[str, str], arguments: Namespace) -> str:
     """For reports: the command that repeats the first failure of a verdict, or else its check."""
-    start = f"--start {shlex.quote(arguments.start or '')}", f"--start {COMMAND}"
+    start = f"--start {shlex.quote(without_secrets(arguments.start or ''))}", f"--start {COMMAND}"
     if verdict.failures:
         return replays[verdict.failures[0].violation.property].replace(*start)
     if verdict.guarantee == TRACE and replays[TRACE]:

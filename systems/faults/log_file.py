@@ -5,7 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from logproof.checkers.host.clock import now, sleep
-from logproof.systems.faults.secrets import without_secrets
+from logproof.checkers.host.masking import without_secrets
 
 LOOK_SECONDS = 0.005
 TAIL_LINES = 5
@@ -42,8 +42,9 @@ class LogFile:
     def tail(self) -> str:
         """The last lines, for an error message, after the line that begins their stack trace."""
         with suppress(OSError):
-            lines = without_secrets(self.path.read_text(errors="replace")).splitlines()
-            causes = [line for line in lines[-CRASH_LINES:-TAIL_LINES] if CRASH.match(line)]
+            last_lines = self.path.read_text(errors="replace").splitlines()[-CRASH_LINES:]
+            lines = without_secrets("\n".join(last_lines)).splitlines()
+            causes = [line for line in lines[:-TAIL_LINES] if CRASH.match(line)]
             shown = lines[-TAIL_LINES:]
             if causes:
                 shown = [causes[-1], "...", *shown]

@@ -16,10 +16,10 @@ from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
 
+from logproof.checkers.host.masking import note_secrets
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.log_file import LogFile
 from logproof.systems.faults.process_tree import continue_descendants, descendants, stop_descendants
-from logproof.systems.faults.secrets import note_secrets
 
 LOOPBACK = "127.0.0.1"
 STOP_SECONDS = 10.0

@@ -3,7 +3,6 @@
 import json
 import os
 import selectors
-import shlex
 import subprocess
 import weakref
 from collections.abc import Callable, Collection, Sequence
@@ -13,6 +12,7 @@ from threading import Thread
 from typing import IO, Any, Final, NoReturn
 
 from logproof.checkers.host.clock import now
+from logproof.checkers.host.masking import note_secrets, program_name, without_secrets
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.process_tree import kill_session
@@ -20,6 +20,8 @@ from logproof.systems.faults.process_tree import kill_session
 RESPONSE: Final = 'one line such as {"state": {...}} or {"refused": true, "state": {...}}'
 LINE_BYTES_MAX: Final = 1 << 24
 SHOWN_BYTES_MAX: Final = 2000
+KEPT_BYTES: Final = 32 << 10
+"""More output is masked than shown, since a secret that is cut in two would not be found."""
 EXIT_SECONDS: Final = 1.0
 """How long a program may take to exit once it has closed a pipe."""
 POLL_SECONDS: Final = 0.05
@@ -46,7 +48,8 @@ def program_adapter(
     """
     is_list = isinstance(command, list | tuple) and all(isinstance(word, str | os.PathLike) for word in command)
     if not is_list or not command:
-        raise UserError(f'program_adapter({command!r}): the command must be a list, such as ["node", "store.js"]')
+        given = without_secrets(repr(command))
+        raise UserError(f'program_adapter({given}): the command must be a list, such as ["node", "store.js"]')
     if type(timeout_seconds) not in (int, float) or not 0 < timeout_seconds < float("inf"):
         raise UserError(f"program_adapter: timeout_seconds={timeout_seconds!r}: must be a number above 0")
     return ProgramAdapter([os.fspath(word) for word in command], hidden_actions, timeout_seconds)
@@ -59,7 +62,7 @@ class ProgramAdapter:
         self.command = command
         self.hidden_actions = hidden_actions
         self.timeout_seconds = timeout_seconds
-        self.__name__ = f"program_adapter({command!r})"
+        self.__name__ = f"program_adapter({program_name(command)})"
 
     def __call__(self) -> RunningProgram:
         return RunningProgram(self)
@@ -99,7 +102,8 @@ class Process:
 
     def __init__(self, command: list[str], timeout_seconds: float) -> None:
         __tracebackhide__ = True
-        self._name = shlex.join(command)
+        note_secrets(command, {})
+        self._name = program_name(command)
         self._timeout_seconds = timeout_seconds
         self._request = ""
         try:
@@ -112,7 +116,7 @@ class Process:
                 start_new_session=True,
             )
         except (OSError, ValueError) as error:
-            raise UserError(f"program_adapter: {self._name} can't be started: {error}") from None
+            raise UserError(f"program_adapter: {self._name} can't be started: {without_secrets(str(error))}") from None
         self._errors = bytearray()
         """The end of its stderr."""
         self._reader = Thread(target=keep_end, args=(self._process.stderr, self._errors), daemon=True)
@@ -170,7 +174,8 @@ class Process:
     def _fail(self, problem: str) -> NoReturn:
         __tracebackhide__ = True
         self.end()
-        lines = [f"    {printable(line)}" for line in self._errors.decode(errors="replace").splitlines()]
+        errors = without_secrets(self._errors.decode(errors="replace"))[-SHOWN_BYTES_MAX:]
+        lines = [f"    {printable(line)}" for line in errors.splitlines()]
         heading = "the end of its stderr:" if lines else "its stderr is empty"
         raise AssertionError("\n".join((f"after the line {self._request}, {self._name} {problem}", heading, *lines)))
 
@@ -184,13 +189,13 @@ def is_response(value: object, *, may_refuse: bool) -> bool:
 
 
 def quote_output(output: bytes | bytearray) -> str:
-    return repr(output[:SHOWN_BYTES_MAX].decode(errors="replace").removesuffix("\n"))
+    return repr(without_secrets(output[:KEPT_BYTES].decode(errors="replace"))[:SHOWN_BYTES_MAX].removesuffix("\n"))
 
 
 def keep_end(stream: IO[bytes], end: bytearray) -> None:
     with stream:
         while data := stream.read(1 << 16):
-            end[:] = (end + data)[-SHOWN_BYTES_MAX:]
+            end[:] = (end + data)[-KEPT_BYTES:]
 
 
 def kill(process: subprocess.Popen[bytes], reader: Thread) -> None:

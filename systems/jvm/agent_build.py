@@ -10,6 +10,7 @@ from zipfile import ZipFile
 
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.cache_key import digest_of
+from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.jvm.compiler import JAVA_MIN, QUICK_START, build_folder, run_compiler
 
@@ -71,7 +72,7 @@ def describe_jdk(java: str) -> str:
     output = process.stderr + process.stdout
     major = re.search(r'version "(\d+)', output)
     if major is None or int(major[1]) < JAVA_MIN:
-        first_line = output.strip().partition("\n")[0]
+        first_line = without_secrets(output).strip().partition("\n")[0]
         raise UserError(f"{java} says {first_line!r}; a simulation needs a JDK of Java {JAVA_MIN} or newer")
     return output[major.start() :]
 
@@ -79,7 +80,7 @@ def describe_jdk(java: str) -> str:
 def patch_jdk(java: str, classes: Path, patch: Path) -> None:
     command = [java, *QUICK_START, "-cp", str(classes), "logproof.rewriting.PatchJdk", str(patch)]
     process = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603 - fixed
-    output = process.stdout + process.stderr
+    output = without_secrets(process.stdout + process.stderr)
     if process.returncode != 0:
         raise UserError(f"the agent can't be built with {java}: {' '.join(output.splitlines()[:LINES_SHOWN])}")
 

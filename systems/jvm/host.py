@@ -9,6 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import IO, Final
 
+from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.jvm.agent_build import MAIN_CLASS, build_agent
 from logproof.systems.jvm.command import JavaCommand
@@ -36,7 +37,7 @@ def describe_end(jvm: subprocess.Popen[bytes], errors: IO[bytes]) -> str:
     with suppress(subprocess.TimeoutExpired):
         jvm.wait(END_SECONDS)
     errors.seek(0)
-    lines = errors.read().decode(errors="replace").splitlines()
+    lines = without_secrets(errors.read().decode(errors="replace")).splitlines()
     messages = [line for line in lines if line.strip() and not line.startswith("\t") and "VM warning" not in line]
     return ": ".join((f"the JVM has ended with exit code {jvm.returncode}", *messages[-1:]))
 
@@ -72,7 +73,7 @@ class JvmHost:
         for line in self._jvm.stdout:
             if line == b"ready\n":
                 return
-            printed.append(line.decode(errors="replace").strip())
+            printed.append(without_secrets(line.decode(errors="replace").strip()))
         reason = " ".join([self.failure(), *printed[:2]])
         self.close()
         raise UserError(reason)

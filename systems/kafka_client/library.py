@@ -1,7 +1,6 @@
 """Access to confluent-kafka, which may not be installed, and functions for topics and brokers."""
 
 import logging
-import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -9,6 +8,7 @@ from importlib import import_module
 from typing import Any
 
 from logproof.checkers.host.clock import now, sleep
+from logproof.checkers.host.masking import note_secrets, without_secrets
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.system import Topics, parse_key
 
@@ -18,8 +18,6 @@ DEFAULT = -1
 """In place of a replication factor: that of the cluster."""
 Foreign = Any
 """An object of confluent-kafka, which has no types."""
-SECRET = re.compile(r"password|passphrase|secret|key\.pem|\.config$")
-"""The names of settings whose values are never shown."""
 NO_GSSAPI = (
     "GSSAPI, which is the default of sasl.mechanism, needs another build of librdkafka than that in the wheels of "
     "confluent-kafka: install librdkafka with libsasl2, then pip install --no-binary confluent-kafka confluent-kafka"
@@ -48,10 +46,8 @@ class Endpoint:
 
     def error(self, text: object) -> UserError:
         """An error about the cluster. The library and brokers may quote settings, so secrets are blanked out."""
-        secrets = (value for name, value in self.settings.items() if value and SECRET.search(name))
-        message = str(text)
-        for secret in sorted(secrets, key=len, reverse=True):  # the longest first, since it may contain another
-            message = message.replace(secret, "***")
+        note_secrets((), self.settings)
+        message = without_secrets(str(text))
         return UserError(f"{self.bootstrap}: {message}")
 
 

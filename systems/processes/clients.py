@@ -7,6 +7,7 @@ from threading import Event, Thread, current_thread
 from typing import Any, Final
 
 from logproof.checkers.host.clock import now, sleep
+from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.proxied_nodes import ProcessNode, ProxiedNodes
 from logproof.systems.processes.history import ClientHistory, Records
@@ -234,7 +235,7 @@ class Clients:
         lines = [f"{problem} in {self._patience:g} s"]
         for node in nodes:
             error = self._errors.get((function, node.number))
-            outcome = f"last raised {error}" if error else "raised no exception"
+            outcome = f"last raised {without_secrets(error)}" if error else "raised no exception"
             lines.append(f"node {node.number}: {function} {outcome}; {self._cluster.services[node.number].log.tail()}")
         return NoProgress("\n".join([*lines, describe_delay(self._cluster.longest_delay)]))
 

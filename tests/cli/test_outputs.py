@@ -4,12 +4,17 @@ import os
 import stat
 from pathlib import Path
 from tempfile import NamedTemporaryFile
+from types import SimpleNamespace
 
+import msgspec
 import pytest
 
 import logproof as api
 from logproof.checkers.host.files import outputs
+from logproof.cli.main import parse
 from logproof.simulator import save_run, start_cluster
+from logproof.systems.apache_kafka.servers.part import SavedScript, ScriptCase
+from logproof.systems.blackbox.command import save as save_script
 from logproof.systems.wire.security import library
 from tests.command_line import logproof, logproof_json
 from tests.released.promises import HERE as RELEASED
@@ -123,6 +128,32 @@ KINDS = [kind for kind in vars(outputs).values() if isinstance(kind, outputs.Out
 )
 def test_a_file_of_a_release_is_of_one_kind_at_most(name, kind):
     assert [one for one in KINDS if one.has_written(RELEASED / name)] == ([kind] if kind else [])
+
+
+def test_a_script_for_a_broker_gets_another_name_than_that_of_a_users_script():
+    failure = SimpleNamespace(script=(), violation=SimpleNamespace(guarantee="LOG-4", property="lost"))
+    arguments = parse(["verify", "--scripts", "."])
+    Path("LOG-4-lost.json").write_text(USERS_FILES[-1])
+    for _ in range(2):
+        assert save_script(failure, arguments) == "logproof replay LOG-4-lost-2.json"
+    assert Path("LOG-4-lost.json").read_text() == USERS_FILES[-1]
+
+
+def test_a_script_for_servers_is_known_only_as_logproof_writes_it():
+    by_hand = msgspec.json.decode((RELEASED / "efd21ca1/files/servers-2.json").read_bytes(), type=SavedScript)
+    servers = SimpleNamespace(build=SimpleNamespace(argument="4.4.0"))
+    told = SimpleNamespace(property="lost"), ()
+    case = SimpleNamespace(tell=lambda: told, servers=servers, symptom=by_hand, script=by_hand.script)
+    Path("saved.json").write_text(ScriptCase.to_json(case))
+    assert outputs.KAFKA_RUN.has_written(Path("saved.json"))
+
+
+@pytest.mark.parametrize(
+    ("text", "is_own"), [(f"{1234.5:9,.1f} ms  starts\n", True), ("2027-01-09 INFO starts", False)]
+)
+def test_the_log_of_a_run_on_kafka_is_told_from_other_logs(text, is_own):
+    Path("run.log").write_text(text)
+    assert outputs.EVENT_LOG.has_written(Path("run.log")) == is_own
 
 
 def test_a_saved_file_of_another_format_is_kept():

@@ -19,7 +19,8 @@ from importlib import import_module
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-from logproof.checkers.host.worker_processes import process_pool, processors
+from logproof.checkers.host.resources import default_processes
+from logproof.checkers.host.worker_processes import process_pool
 from logproof.checkers.reference.cluster.checks.anomalies import checking_each_history_once
 from logproof.checkers.reference.scenes.catalogue import CONTROLS, SCENES
 from logproof.checkers.reference.scenes.cover import COVER, read_cover
@@ -107,7 +108,7 @@ def find_outdated() -> list[str]:
 
 def write(_names: Sequence[str]) -> list[str]:
     """Choose the whole cover anew, since a run of one scene may replace a run of another."""
-    with process_pool(processors(), tasks_each=1) as pool:
+    with process_pool(default_processes(), tasks_each=1) as pool:
         runs = [run for of_scene in pool.map(record_runs, SCENES) for run in of_scene]
     controls = {(name, enumerate_scene(name, (ALL,), bug=bug).failing_faults) for name, bug in CONTROLS.items()}
     cover = choose_cover(runs, [run for run in runs if not run.faults or (run.scene, run.faults) in controls])

@@ -7,7 +7,8 @@ from collections.abc import Sequence
 
 import msgspec
 
-from logproof.checkers.host.worker_processes import process_pool, processors
+from logproof.checkers.host.resources import default_processes
+from logproof.checkers.host.worker_processes import process_pool
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.verify.fuzzing import fuzz
 from logproof.checkers.verify.usual_rules import SAMPLES, Sample, read_samples, rules_in
@@ -33,7 +34,7 @@ def find_outdated() -> list[str]:
 
 def write(names: Sequence[str]) -> list[str]:
     present = [name for name in names if name in FUZZERS]
-    with process_pool(processors(), tasks_each=1) as pool:
+    with process_pool(default_processes(), tasks_each=1) as pool:
         taken = dict(zip(present, pool.map(take_sample, present), strict=True))
     samples = read_samples() | {name: sample for name, sample in taken.items() if isinstance(sample, Sample)}
     lines = (f'"{name}": {msgspec.json.encode(samples[name]).decode()}' for name in FUZZERS if name in samples)

@@ -1,6 +1,6 @@
 """The memory of this process: how much it has used, how much it may use, and arrays that take memory only when written.
 
-Source: proc(5), getrusage(2), getrlimit(2), cgroups(7).
+Source: proc(5), getrusage(2), getrlimit(2).
 """
 
 import mmap
@@ -12,6 +12,8 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+
+from logproof.checkers.host.resources import available_bytes
 
 MAP_NORESERVE = 0x4000 if sys.platform == "linux" else 0
 HUGE_PAGE_BYTES = 2 << 20
@@ -36,29 +38,13 @@ def peak_rss_bytes() -> int:
 
 def usable_bytes() -> int:
     """The memory that a search may use: what is available to this process now, minus a reserve."""
-    available = [*_meminfo(), *_cgroup(), *_address_space()] or [ASSUMED_AVAILABLE_BYTES]
-    return int(min(available) * (1 - KEEP_FREE))
+    available = available_bytes()
+    return int(min([ASSUMED_AVAILABLE_BYTES if available is None else available, *_address_space()]) * (1 - KEEP_FREE))
 
 
 def reservable_bytes() -> int:
     """How much `reserve_array` can still give. Only `ulimit -v` limits that, since unwritten pages take no memory."""
     return min((int(rest * (1 - KEEP_FREE)) for rest in _address_space()), default=sys.maxsize)
-
-
-def _meminfo() -> list[int]:
-    path = Path("/proc/meminfo")
-    lines = path.read_text(encoding="ascii").splitlines() if path.exists() else []
-    return [int(line.split()[1]) * 1024 for line in lines if line.startswith("MemAvailable:")]
-
-
-def _cgroup() -> list[int]:
-    limit = Path("/sys/fs/cgroup/memory.max")
-    used = Path("/sys/fs/cgroup/memory.current")
-    try:
-        text = limit.read_text(encoding="ascii").strip()
-        return [] if text == "max" else [int(text) - int(used.read_text(encoding="ascii"))]
-    except OSError, ValueError:
-        return []
 
 
 def _address_space() -> list[int]:

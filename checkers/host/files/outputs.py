@@ -74,7 +74,7 @@ ITF: Final = Output("ITF trace", rb'\{\n "#meta": \{\n  "format": "ITF",\n[^\n]*
 GRAPH: Final = Output("state graph", rb'digraph states \{\n0 \[label=|<\?xml[^>]*>\n<graphml .*attr\.name="words"')
 COUNTEREXAMPLE: Final = saved_output("counterexample", saved_json("logproof-counterexample", 2, '"kind": "spec"'))
 RUN: Final = saved_output(
-    "run of a fuzzer",
+    "saved run",
     saved_json("logproof-run", 6),
     saved_json("logproof-choices", 3, '"fuzzer": "(?!app"|interleave"|kafka-)'),
     saved_json("logproof-counterexample", 2, '"kind": "cluster"'),

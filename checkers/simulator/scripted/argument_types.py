@@ -8,6 +8,7 @@ from numbers import Integral
 from types import UnionType
 from typing import Any, Final, Union, get_args, get_origin, get_type_hints
 
+from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.simulator.field_types import describe, fits
 
 CONTAINERS: Final[Mapping[Any, str]] = {Mapping: "a dict", Sequence: "a list", Callable: "a function"}
@@ -28,7 +29,8 @@ def checks_types[**P, T](function: Callable[P, T]) -> Callable[P, T]:
         named_values = {name: as_argument(name, value) for name, value in keywords.items()}
         for name, value in (*zip(names, values, strict=False), *named_values.items()):
             if name in hints and not has_type(value, hints[name]):
-                raise ValueError(f"{function.__name__}: {name}={value!r}: must be {describe_type(hints[name])}")
+                given = without_secrets(repr(value))
+                raise ValueError(f"{function.__name__}: {name}={given}: must be {describe_type(hints[name])}")
         return function(*values, **named_values)
 
     return checked

@@ -18,8 +18,9 @@ from typing import Final, NamedTuple
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
 from logproof.checkers.host.clock import now, process_seconds
+from logproof.checkers.host.resources import default_processes
 from logproof.checkers.host.watched_reads import READS
-from logproof.checkers.host.worker_processes import FamilyTask, open_executor, prepare_processes, processors
+from logproof.checkers.host.worker_processes import FamilyTask, open_executor, prepare_processes
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, Stage, simulated
 from logproof.checkers.verify.results.costs import expected_seconds
@@ -142,7 +143,7 @@ def run_checks(
         return
     if resources.preloaded is not None and resources.executor is None:
         prepare_processes(resources.preloaded)
-    workers = resources.workers or processors()
+    workers = resources.workers or default_processes()
     submitted_max = 2 * workers if resources.executor is None else inf  # so that no worker waits for this process
     running: dict[Future[GroupOutcome], Group] = {}
     processes_each = workers // max(1, sum(map(is_divisible, backlog.groups)))

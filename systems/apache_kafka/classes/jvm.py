@@ -14,6 +14,7 @@ import msgspec
 
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.cache_key import digest_of
+from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.apache_kafka.classes.adapter import adapt
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
@@ -157,6 +158,6 @@ class Jvm:
         code = self.process.wait()
         how = f"was killed by signal {-code}" if code < 0 else f"has ended with exit code {code}"
         self.errors.seek(0)
-        lines = self.errors.read().decode(errors="replace").splitlines()
+        lines = without_secrets(self.errors.read().decode(errors="replace")).splitlines()
         messages = [line for line in lines if line.strip() and not line.startswith(("\t", "SLF4J"))]
         return ": ".join((f"the JVM with {self.build} {how}", *messages[-1:]))

@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shlex
 import shutil
 import socket
 import subprocess
@@ -12,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple, Protocol
 
+from logproof.checkers.host.masking import program_name
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.applications.application import Application
 from logproof.systems.applications.simulated.guest import FORK, PRELOAD
@@ -64,7 +64,7 @@ def split_command(command: Sequence[str]) -> tuple[list[str], int]:
         "give `python FILE`, `python -m MODULE`, a script of Python, `java -cp PATH CLASS` or `java -jar FILE`; "
         "any other command needs plain `logproof app`"
     )
-    refusal = UserError(f"--simulate can't run {shlex.join(command)}: {advice}")
+    refusal = UserError(f"--simulate can't run this command of {program_name(command)}: {advice}")
     if not PYTHON.fullmatch(Path(command[0]).name):
         with Path(shutil.which(command[0]) or command[0]).open("rb") as script:
             first_line = script.readline(1024).decode(errors="replace")

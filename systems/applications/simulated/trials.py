@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.masking import note_secrets
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.baseline import Baseline, agreed, first_habits, run_baseline, skips_old_records
 from logproof.systems.applications.faults import LOCAL_WRITE, FaultSequence, Script
@@ -18,7 +19,6 @@ from logproof.systems.applications.simulated.schedules import Schedule
 from logproof.systems.applications.trial import NO_FAULTS, Trial, TrialResult, open_trial
 from logproof.systems.event_loop.trace import TraceLine, first_difference
 from logproof.systems.event_loop.world import NoVerdict
-from logproof.systems.faults.secrets import note_secrets
 from logproof.systems.jvm.command import is_java
 
 TIMEOUTS_SECONDS: Final = 135.0

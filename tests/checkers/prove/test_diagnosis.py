@@ -165,7 +165,7 @@ def enter_too(s, node):
 
 @pytest.mark.deep
 def test_the_open_obligations_of_a_divided_proof_get_one_guess(monkeypatch):
-    monkeypatch.setattr(prove, "processors", lambda: 2)
+    monkeypatch.setattr(prove, "default_processes", lambda: 2)
     proof = replace(ProtocolProof("lock", lacking_theorem).as_proof("It locks."), is_slow=True)
     result = prove.prove(proof, deep=False)
     assert (result.verdict, len(result.open_obligations)) == ("unknown", 2)

@@ -98,11 +98,14 @@ COMPACTED = {
 }
 
 
-@pytest.mark.parametrize("library", ["kafka", "aiokafka"])
-@pytest.mark.parametrize("name", OURS)
+@pytest.mark.parametrize(
+    ("name", "library"),
+    [(name, library) for name in OURS for library in ("kafka", "aiokafka") if (name, library) != ("LZ4", "kafka")],
+)
 def test_python_clients_read_what_is_written_here(library: str, name: str) -> None:
+    """For LZ4, kafka-python needs a package that has no wheel."""
     theirs = pytest.importorskip(f"{library}.record.default_records")
-    for module in ("lz4.frame", "snappy", "zstandard") if library == "kafka" else ("cramjam",):
+    for module in ("snappy", "zstandard") if library == "kafka" else ("cramjam",):
         pytest.importorskip(module)
     data = encode(replace(OURS[name], leader_epoch=7))
     found = theirs.DefaultRecordBatch(data)

@@ -161,7 +161,7 @@ def test_a_fault_that_never_happens_is_no_pass(tmp_path):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ("--simulate -- sh -c true", "--simulate can't run sh -c true"),
+        ("--simulate -- sh -c true", "--simulate can't run this command of sh"),
         ("--simulate --seeds 0 -- sh", "seeds 0: must be 1 or more"),
         ("--seed 1 -- sh", "--seed and --seeds need --simulate"),
         ("--simulate --pdb -- sh", "--pdb needs --scenario"),
