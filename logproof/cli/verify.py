@@ -86,9 +86,7 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--max-seconds", type=float, metavar="N", help="stop after this time; checks that are not done are unknown"
     )
-    add_number(
-        parser, "--jobs", default=None, text="how many processes run checks (default: as processors and memory allow)"
-    )
+    add_number(parser, "--jobs", default=None, text="how many processes run checks (default: as many as fit)")
     add_output(parser, "--html", "also write an HTML report with everything that was checked")
     add_output(parser, "--junit", "also write a JUnit report")
     text = "github adds annotations for what has failed, and a job summary (text)"

@@ -76,7 +76,8 @@ def mask_frames(report: Any, private_files: set[Path]) -> None:
             if getattr(entry, "reprfileloc", None) is None:
                 continue
             if Path(entry.reprfileloc.path).resolve() in private_files:
-                entry.reprfuncargs = entry.reprlocals = None
+                entry.reprfuncargs = None
+                entry.reprlocals = None
             if entry.reprfuncargs is not None:
                 entry.reprfuncargs.args = [(name, masked_value(name, text)) for name, text in entry.reprfuncargs.args]
             if entry.reprlocals is not None:
