@@ -9,6 +9,7 @@ from functools import cached_property
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Violation
+from logproof.checkers.simulator.history.clocks import Jump
 from logproof.checkers.simulator.history.groups import GroupHistory
 from logproof.checkers.simulator.history.log_tracker import LogTracker
 from logproof.checkers.simulator.history.recorder import Recorder
@@ -70,6 +71,8 @@ class Run:
         has_transactions = isinstance(description, System) and description.cluster.transactions is not None
         self.log_tracker = LogTracker(has_transactions=has_transactions)
         self.removals = Removals(self.log_tracker, lambda: (len(self.deployment.seen), self.now))
+        self.jumps: list[Jump] = []
+        """When clocks have jumped, among what the clients have seen."""
         self.rare_states = RareStates()
         self.group_histories: dict[str, GroupHistory] = {}
         """What the members of each group have seen, if a check records that."""

@@ -22,6 +22,7 @@ from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.check import Check, combine
 from logproof.checkers.simulator.faults.disks import storage_of
 from logproof.checkers.simulator.history.clients import client_entries, read_all
+from logproof.checkers.simulator.history.clocks import on_one_clock
 from logproof.checkers.simulator.history.late_retries import duplicates_unchecked_in
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.history.transactions import transaction_entries
@@ -499,7 +500,7 @@ class Simulation:
             return Recorder(
                 (*transaction_entries(run.deployment, run.log_tracker, run.removals, keys), *run.notes.entries)
             )
-        seen = list(run.deployment.seen)
+        seen = on_one_clock(run.deployment.seen, run.jumps)
         if run.is_healed:
             seen.extend(read_all(run.deployment, run.log_tracker, self.now))
         entries = client_entries(seen, keys, removals=run.removals)

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
+from operator import itemgetter
 from typing import Final
 
 from logproof.checkers.history.formats.json_lines_writer import Event
@@ -168,7 +169,7 @@ def record(scenario: Scenario, seed: int, is_done: Callable[[Simulation], bool],
     if run.system.cluster.groups:
         recorder = name_processes(simulation.check(RecordedGroup).history, run.notes)
     else:
-        recorder = number_processes(simulation.recorder)
+        recorder = number_processes(in_time_order(simulation.recorder))
     return Recording(recorder, run.system, is_complete)
 
 
@@ -193,6 +194,12 @@ class EnoughOperations:
         self.counted += len(new)
         self.missing -= sum(not isinstance(item, Delivered) for item in new)
         return self.missing <= 0
+
+
+def in_time_order(recorder: Recorder) -> Recorder:
+    """Sort by time the faults and the invokes of polls that lie between the same two things that clients have seen."""
+    events = sorted(recorder.events(), key=itemgetter(0))
+    return Recorder((position, now, event) for position, (now, event) in enumerate(events))
 
 
 def number_processes(recorder: Recorder) -> Recorder:

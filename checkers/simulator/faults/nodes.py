@@ -11,6 +11,7 @@ from typing import Final, Literal
 
 from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_among, nodes_of
 from logproof.checkers.simulator.faults.disks import CRASHES, DISK_FAULTS
+from logproof.checkers.simulator.history.clocks import Jump
 from logproof.checkers.simulator.run import Amount, Role, Run
 from logproof.model.client.events import RestartClient
 from logproof.model.cluster import events
@@ -109,6 +110,8 @@ class JumpClock(Action):
         nodes = nodes_of(run, self.target)
         for node in nodes:
             run.scheduler.jump_clock(node, run.draw(self.ahead_ms, "jump in ms"))
+            if run.has_cluster:
+                run.jumps.append(Jump(len(run.deployment.seen), node, run.scheduler.clocks[node]))
         return bool(nodes)
 
 

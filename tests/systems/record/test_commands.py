@@ -344,3 +344,13 @@ def test_a_method_of_a_custom_system_that_would_never_run_is_refused(tmp_path: P
     (tmp_path / "own.py").write_text(text.replace(f"def {method}", f"async def {method}"))
     with pytest.raises(UserError, match=f"{owner}.{method} is async or a generator, so its body would never run"):
         call(record, f"{tmp_path}/own.py:Broker", "--out", str(tmp_path / "h"))
+
+
+@pytest.mark.parametrize(("seed", "settings"), [(2, []), (7, []), (0, ["--set", "clients=3"])])
+def test_the_simulated_cluster_is_recorded_by_one_clock(seed, settings, tmp_path):
+    """The clocks of clients jump in the first two runs, and in the third a fault ends just before a poll."""
+    path = tmp_path / "history.jsonl"
+    call(record, "cluster", "--out", str(path), "--seed", str(seed), "--operations", "300", *settings)
+    times = read_history(path).time.tolist()
+    assert times == sorted(times)
+    assert check_history(path).verdict == check_history(path, order_by="times").verdict == "holds"
