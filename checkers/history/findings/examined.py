@@ -14,7 +14,7 @@ from logproof.checkers.history.accounting.ledger import Status
 from logproof.checkers.history.accounting.payloads import has_all_sends
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import model_of
-from logproof.checkers.history.events.completeness import PROCESSING
+from logproof.checkers.history.events import completeness
 from logproof.checkers.history.events.history import NIL, EventType, Kind
 from logproof.checkers.history.logs.subscriptions import events_of
 from logproof.checkers.results.scope import NotExamined
@@ -85,7 +85,9 @@ def has_all_producers(material: Material) -> bool:
 
 
 def has_processing(material: Material) -> bool:
-    is_declared = any(PROCESSING in model_of(analysis).settings.complete for analysis in material.histories)
+    is_declared = any(
+        completeness.PROCESSING in model_of(analysis).settings.complete for analysis in material.histories
+    )
     return is_declared or has_event("processed", material.histories)
 
 
@@ -93,6 +95,11 @@ def has_time_to_finish(material: Material) -> bool:
     settings = material.fates.settings
     is_healed = any(model_of(analysis).healed_at is not None for analysis in material.histories)
     return is_healed and settings.drained and not settings.partial
+
+
+def shows_end(material: Material) -> bool:
+    is_declared = any(completeness.SENDS in analysis.settings.complete for analysis in material.histories)
+    return has_event("end_offset", material.histories) or (is_declared and has_rows(Kind.SEND, material))
 
 
 def has_own_commits(material: Material) -> bool:
@@ -173,7 +180,11 @@ NEEDS: Mapping[str, tuple[Need, ...]] = {
     "unassigned_poll": (LISTENER, READS),
     "unassigned_commit": (LISTENER, COMMITS),
     "needless_repeat": (LISTENER, READS),
-    "commit_beyond_end": (HISTORY, event("end_offset"), HISTORY_COMMITS),
+    "commit_beyond_end": (
+        HISTORY,
+        unless(shows_end, "the history has no event end_offset, and does not declare its sends"),
+        HISTORY_COMMITS,
+    ),
     "commit_before_processing": (
         HISTORY,
         unless(has_processing, "the history has no event processed"),

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from logproof.checkers.history.accounting.ordering import Order
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
-from logproof.checkers.history.anomalies.groups.commits import commits_beyond_end_across_files
+from logproof.checkers.history.anomalies.groups.commits import commits_beyond_end_across_files, commits_beyond_sends
 from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES, GroupFindings
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, model_of
 from logproof.checkers.history.anomalies.groups.overlaps import overlapping_owners_across_files
@@ -50,7 +50,7 @@ def check_across_files(order: Order, histories: Sequence[Analysis], members: Seq
         "two_owners": [*map(Case, two_owners_across_files(analyses)), *overlapping_owners_across_files(works)],
         "unassigned_commit": [*unassigned_commits_across_files(models)],
         "committed_offset_regression": [*regressions_across_files(works), *vanished_across_files(models)],
-        "commit_beyond_end": [*commits_beyond_end_across_files(models, order.fates)],
+        "commit_beyond_end": [*commits_beyond_end_across_files(models, order.fates)] or [*commits_beyond_sends(models)],
         "commit_before_processing": [*commits_before_processing(models[: len(histories)])],
     }
     for name, rule in RULES_OF_TOOLS.items():

@@ -11,19 +11,26 @@ from typing import NamedTuple
 import numpy as np
 
 from logproof.checkers.history.accounting.fates import Fates
-from logproof.checkers.history.accounting.ledger import Marks
+from logproof.checkers.history.accounting.ledger import Marks, Offsets, Status
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import NOWHERE, OffsetOperation
 from logproof.checkers.history.events.completeness import SENDS, undeclared
 from logproof.checkers.history.events.grouping import Evidence, Ints
 from logproof.checkers.history.events.history import NIL, NONE, EventType, Kind
+from logproof.checkers.history.events.outcomes import rows_at_outcomes
 from logproof.checkers.history.logs.subscriptions import events_of
-from logproof.checkers.history.logs.topics import topic_of
+from logproof.checkers.history.logs.topics import DELETE_RECORDS, LOG_START, topic_of
 from logproof.checkers.results.scope import NotExamined
 lazy from logproof.checkers.history.anomalies.groups.backlogs import clients_of_group
 
 UNRECORDED_SEND = undeclared(SENDS, "the log may have grown since its end was asked")
 OLDER_END = "with the end offset in another file: it may be older than the commit, and the log may have grown since"
+LONGER_LOG = (
+    "without an end offset: the recorded sends do not fill the log up to the commit, but others may. Record an "
+    f"end_offset, or use --partial if producers are missing, or --complete {SENDS} if one history has all sends"
+)
+OF_LOG_ENDS = ("high_watermark", "last_stable_offset", "batch", "record", LOG_START, DELETE_RECORDS)
+"""The events that show how far a log reaches."""
 UNCOMMITTED_SECONDS_MAX = 300
 NO_DEADLINE = "always: an application may commit when it likes, but the next owner gets all these records again"
 
@@ -86,8 +93,14 @@ class LogEnd:
         return self._has_exact_sends and not np.any((begin < last) & (end > first))
 
 
-def commit_beyond_end(model: GroupModel) -> Iterator[Case | NotExamined]:
+def commit_beyond_end(model: GroupModel) -> list[Case | NotExamined]:
     """Successful commits of an offset beyond the end of the log. The group will skip the next records."""
+    results = [*commits_beyond_end_offsets(model)]
+    is_found = any(isinstance(result, Case) for result in results)
+    return results if is_found or model.analysis.others else [*results, *commits_beyond_sends([model])]
+
+
+def commits_beyond_end_offsets(model: GroupModel) -> Iterator[Case | NotExamined]:
     history = model.history
     if not np.any(history.kind == Kind.END):
         return
@@ -109,6 +122,68 @@ def commit_beyond_end(model: GroupModel) -> Iterator[Case | NotExamined]:
                     yield Case(describe_commit(model, commit) | evidence)
                 elif not model.settings.partial:
                     yield NotExamined("commit_beyond_end", UNRECORDED_SEND, UNLESS_NAMED)
+
+
+def commits_beyond_sends(models: Sequence[GroupModel]) -> Iterator[Case]:
+    """Commits beyond all offsets that the recorded sends can have filled, in topics whose producers are recorded.
+
+    Each send that is not acknowledged with its offset may take one more offset, and so may each transaction's marker.
+    That is a violation if one history declares its sends and has the offsets of all. Otherwise a producer may be
+    missing, or a retry may have stored a record several times.
+    """
+    if not any(model.offset_operations for model in models) or any(model.history.deleted for model in models):
+        return
+    fates = models[0].analysis.fates
+    ledger = fates.ledger
+    shown = shown_ends(models)
+    unplaced = unplaced_offsets(models)
+    sent_topics = {ledger.logs[log].topic for log in np.flatnonzero(np.bincount(ledger.sends.log)).tolist()}
+    is_acknowledged = np.bincount(ledger.sends.log[ledger.sends.status == Status.CERTAIN], minlength=len(shown)) > 0
+    is_recreated = ledger.logs_with(Offsets.RESTARTED)
+    for model in models:
+        is_declared = SENDS in model.settings.complete and model.analysis.others is None
+        for commit in commits_and_their_traces(model):
+            log = int(model.analysis.log_of_key[commit.key])
+            if commit.offset <= shown[log] + unplaced[log] or ledger.logs[log].topic not in sent_topics:
+                continue
+            if is_recreated[log] or (fates.settings.partial and not (is_declared and is_acknowledged[log])):
+                continue
+            operations = [model.place(commit.event)] if model.analysis.others else model.indexes(commit.event)
+            evidence = describe_commit(model, commit) | {"end_offset": int(shown[log]), "operations": operations}
+            yield Case(evidence, "" if is_declared and not unplaced[log] else LONGER_LOG, is_doubt=True)
+
+
+def shown_ends(models: Sequence[GroupModel]) -> Ints:
+    """For each log, the highest end that a send, a record, an end offset or an observation of a broker shows."""
+    fates = models[0].analysis.fates
+    ledger = fates.ledger
+    messages = fates.messages
+    ends = np.zeros(len(ledger.logs), np.int64)
+    np.maximum.at(ends, messages.log[messages.is_known], messages.offset[messages.is_known] + 1)
+    for log, end in ledger.log_ends.items():
+        ends[log] = max(int(ends[log]), end)
+    for model in models:
+        history = model.history
+        rows = np.flatnonzero((history.kind == Kind.END) | events_of(history, *OF_LOG_ENDS)[history.event])
+        rows = rows[(history.key[rows] != NONE) & (history.offset[rows] != NIL)]
+        events = history.event[rows]
+        sizes = np.where(events_of(history, "batch")[events], history.value[rows], events_of(history, "record")[events])
+        np.maximum.at(ends, model.analysis.log_of_key[history.key[rows]], history.offset[rows] + sizes)
+    return ends
+
+
+def unplaced_offsets(models: Sequence[GroupModel]) -> Ints:
+    """For each log, how many offsets may be taken by records and markers whose place is not recorded."""
+    ledger = models[0].analysis.fates.ledger
+    sends = ledger.sends
+    is_unplaced = (sends.status != Status.FAILED) & ((sends.status != Status.CERTAIN) | (sends.offset < 0))
+    counts = np.bincount(sends.log[is_unplaced], minlength=len(ledger.logs))
+    for model in models:
+        history = model.history
+        if (is_transaction := events_of(history, "txn")).any():
+            rows, events = rows_at_outcomes(history, [Kind.SEND])
+            np.add.at(counts, model.analysis.log_of_key[history.key[rows[is_transaction[events]]]], 2)
+    return counts
 
 
 def commits_and_their_traces(model: GroupModel) -> Iterator[OffsetOperation]:

@@ -77,13 +77,36 @@ class Senders:
         """The operations, in which each reported commit begins at the last event that must have preceded it."""
         previous: dict[tuple[Consumer, int], OffsetOperation] = {}
         placed = list(operations)
+        further_ends = self._ends_of_further_commits(placed) if any(one.is_reported for one in placed) else {}
         for number, commit in enumerate(placed):
             if commit.is_reported:
                 label = commit.consumer, commit.key
-                placed[number] = replace(commit, begin=self._sent_after(commit, previous.get(label)))
+                begin = self._sent_after(commit, previous.get(label))
+                if label in further_ends:
+                    begin = max(begin, self._last_before_a_poll(commit, further_ends[label]))
+                placed[number] = replace(commit, begin=begin)
                 if commit.is_ok:
                     previous[label] = placed[number]
         return placed
+
+    def _ends_of_further_commits(self, operations: list[OffsetOperation]) -> dict[tuple[Consumer, int], list[int]]:
+        """For each consumer and key, the ends of the successful commits that further processes have invoked for it."""
+        ends: dict[tuple[Consumer, int], list[int]] = {}
+        for commit in operations:
+            is_invoked = commit.commits and commit.is_ok and not commit.is_reported
+            if is_invoked and (consumer := self.consumer(commit)) != commit.consumer:
+                ends.setdefault((consumer, commit.key), []).append(commit.event)
+        return ends
+
+    def _last_before_a_poll(self, reported: OffsetOperation, ends: list[int]) -> int:
+        """The last of some ends of commits that a whole poll separates from a report, or NONE.
+
+        That poll would have run the callback of any older commit.
+        """
+        polls = self._model.polls.get(reported.consumer)
+        earlier_polls = 0 if polls is None else bisect_left(polls.ends, reported.event)
+        count = bisect_left(ends, polls.begins[earlier_polls - 1]) if polls and earlier_polls else 0
+        return ends[count - 1] if count else NONE
 
     def _sent_after(self, commit: OffsetOperation, previous: OffsetOperation | None) -> int:
         """The last event before a reported commit, or NONE. `previous` is what its process has reported before.

@@ -2,6 +2,7 @@
 
 - A fetch returns an offset that no commit has left there, in a group that records its commits.
 - A member begins behind records that the group has not committed.
+- A member that has waited at the end of a log begins behind the records that were sent next.
 - A member commits records before it has polled them, or an offset below the one at which it has begun.
 
 Where the group never receives these records, the accounting finds them as `missed_by_group`.
@@ -13,6 +14,7 @@ from collections.abc import Iterator, Sequence
 from itertools import chain, islice
 from operator import attrgetter
 
+from logproof.checkers.history.anomalies.groups.first_records import skipped_first_records
 from logproof.checkers.history.anomalies.groups.handovers import unexplained_handovers
 from logproof.checkers.history.anomalies.groups.model import GroupModel
 from logproof.checkers.history.anomalies.groups.regressions import stored_offsets
@@ -34,6 +36,7 @@ def unexplained_offsets(models: Sequence[GroupModel]) -> Iterator[NotExamined]:
     signs: list[tuple[str, Iterator[str]]] = []
     if SEEKS not in settings.missing:
         signs.append((SEEKS, (sign for model in models for sign in chain(early_commits(model), low_commits(model)))))
+        signs.append((SEEKS, (sign for model in models for sign in skipped_first_records(model))))
     if not settings.partial and COMMITS not in settings.missing:
         signs.append((COMMITS, unexplained_fetches(models)))
         if SEEKS not in settings.missing:

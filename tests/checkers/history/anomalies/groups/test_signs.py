@@ -298,7 +298,7 @@ def test_the_work_grows_in_step_with_the_members_that_vanish(has_generations):
             sys.setprofile(None)
         return len(calls)
 
-    calls_for(2)
+    calls_for(400)  # the first check of this size imports SciPy
     assert calls_for(400) < 4.5 * calls_for(100)
 
 
