@@ -22,7 +22,7 @@ STORIES = {
     "recordings": {
         "test_calls_of_a_teardown": "logproof check (?s:.*)that check was repeated",
         "test_broken_calls_after_saving": "never checked",
-        "test_steps_after_the_check": "does not allow trace:2",
+        "test_steps_after_the_check": "does not allow trace:3",
         "test_broken_fault_of_a_shared_cluster": "no Produce came",
         "test_fault_before_a_subtest": "no Produce came",
     },

@@ -4,11 +4,11 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
+from logproof.checkers.history.linearizability.models.guards import has_guard
 from logproof.checkers.results.clauses import judge_clauses
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.contract_rules import RULES, Rule
 from logproof.specs.contract_situations import SITUATIONS, situations_of
-from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance
 from logproof.systems.traces.contracts.catalogue import CONTRACTS, NEEDS_ALL_PARAMETERS, contract_of
 from logproof.systems.traces.contracts.given_offsets import is_given
@@ -26,6 +26,7 @@ AFTER: Final = {
     Rule.SETTLED_LOG_TAKES_WRITES: ("settle", "send"),
     Rule.RESTART_ADDS_NOTHING: ("append", "restart"),
     Rule.PRODUCER_ORDER: ("acknowledge", "acknowledge"),
+    Rule.ONE_LEADER_PER_EPOCH: ("become_leader", "become_leader"),
     Rule.RESUMES_AT_COMMIT: ("commit", "resume"),
     Rule.FETCH_RETURNS_LAST_COMMIT: ("commit", "fetch_offset"),
 }
@@ -86,17 +87,32 @@ def uncompared_snapshots(lines: Sequence[Line]) -> int:
     return uncompared
 
 
-def find_idleness(spec: Spec, result: SpecResult, lines: Sequence[Line]) -> Iterator[str]:
+def find_idleness(instance: Instance, result: SpecResult, lines: Sequence[Line]) -> Iterator[str]:
     """Why a trace that breaks no rule is still no pass, if it shows a system that does nothing."""
+    spec = instance.spec
     counts = result.actions
-    if contract_of(spec) is None:
+    contract = contract_of(spec)
+    if contract is None:
+        guarded = {action.__name__ for action in instance.declared_actions if has_guard(action)}
+        if not (result.compared_fields or result.properties or any(map(counts.get, guarded))):
+            yield f"{IDLE} that {spec.name} could refuse: no step has a guard or a field, and the spec has no property"
         return
-    has_ended = counts.get("reach_end") or counts.get("settle")
-    if counts.get("send") and has_ended and not counts["acknowledge"] and not counts["read"]:
+    if counts.get("send") and not counts["acknowledge"] and not counts["read"]:
         yield f"{IDLE}: no record that was sent was acknowledged or read"
+    ends = (line.parameters.get("high_watermark", True) for line in lines if line.action == "advance_high_watermark")
+    if counts.get("append") and counts["become_leader"] and not counts.get("load_snapshot") and not any(ends):
+        yield f"{IDLE}: no leader has committed a record"
+    if counts.get("reject_commit") and not counts.get("commit"):
+        yield f"{IDLE}: each commit was refused"
     assignments = (line.parameters.get("partitions", True) for line in lines if line.action == "assign")
     if counts.get("assign") and not counts.get("commit") and not any(assignments):
         yield f"{IDLE}: no member was assigned a partition"
+    is_searched = result.guessed_parameters or result.hidden
+    has_parameters = any(line.parameters and contract.guards.get(line.action) for line in lines)
+    is_one_assignment = len(lines) == 1 and lines[0].action == "assign"  # nothing can contradict it
+    is_examined = (result.examined_rules or (is_searched and has_parameters)) and not is_one_assignment
+    if not is_examined and not result.compared_fields:
+        yield f"{IDLE} that a rule of {spec.name} could refuse"
 
 
 def needs_text(rule: Rule) -> str:

@@ -13,10 +13,12 @@ async def test_weak(nodes, trace):
     nodes.start("broker", main)
     await asyncio.sleep(1)
     trace.step("send", record="x")
+    trace.step("acknowledge", record="x", offset=0)
     trace.assert_follows("log_contract")
 
 def test_plain(trace):
     trace.step("assign", member="a", generation=1, partitions=[0])
+    trace.step("assign", member="b", generation=2, partitions=[0])
     trace.assert_follows("offsets_contract")
 """
 
@@ -26,8 +28,8 @@ def test_allowed_exceptions_and_gaps_are_printed(tmp_path):
     command = [sys.executable, "-m", "pytest", "-q"]
     output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout  # noqa: S603
     assert "test_weak: unhandled in broker: KeyError at test_it.py:7" in output
-    assert "test_weak: actions that never occurred: acknowledge, read" in output
-    assert "test_weak: clauses that were not examined: LOG-1.final" in output
+    assert "test_weak: actions that never occurred: read" in output
+    assert "test_weak: clauses that were not examined: LOG-1.read" in output
     assert "test_plain: actions that never occurred: commit" in output
 
 
@@ -52,10 +54,10 @@ TestStore = logproof.state_machine(SPEC, Store).TestCase
 TestStore.settings = hypothesis.settings(TestStore.settings, max_examples=3, database=None)
 
 def test_history(history):
-    with history.call("read") as call:
-        call.ok(None)
     with history.call("write", 1) as call:
-        call.fail()
+        call.unknown()
+    with history.call("read") as call:
+        call.ok(1)
     history.assert_linearizable()
 
 ALL_KILLS = pytest.mark.interleave(seeds=20)

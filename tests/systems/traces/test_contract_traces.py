@@ -165,7 +165,7 @@ RIGHT = [
     ("majority_contract", f"{SHARED_STORE}; append s y 1 2; advance_high_watermark s 2"),
     ("majority_contract", "append a x 0 5; truncate a 0; append a y 0 1; append a z 1 -1"),
     ("majority_contract", f"append c noop 0 3; {OLD_NO_OP}; load_snapshot c 1; append c x 1 2"),
-    ("majority_contract", "restart b 0; become_leader a 2; append a x 0 1"),
+    ("majority_contract", "restart b 0; become_leader a 2; append a x 0 1; append b x; advance_high_watermark a 1"),
     ("isr_contract", f"{WITHOUT_C}; advance_log_start c 1; change_isr ['a','c']; become_leader c 2; append c y 1"),
     ("isr_contract", f"{WITHOUT_C}; append c y 0 1; load_snapshot c 1; append c z 1 1; append a z 1 1"),
     ("group_contract", "assign a 1 [0]; expel a; assign b 2 [0]; take_assignment b 2 [0]; take_assignment a 1 [0]"),

@@ -26,7 +26,7 @@ EXAMPLES = {
     "deposed_leader": ("majority", f"{COMMITTED}; append a y; append {{}} y; become_leader b 2", "c", "b"),
     "inherited_records": ("majority", f"{COMMITTED}; append a y; append {{}} y; become_leader b 2", "b", "c"),
     "restart_after_vote": ("majority", f"{COMMITTED}; become_leader b 2; append {{}} y; restart c 1", "b", "a"),
-    "restart_with_records": ("isr", "{}; restart b 0", COMMITTED, STARTED),
+    "restart_with_records": ("isr", "{}; restart b 0", COMMITTED, f"{STARTED}; become_leader a 2"),
     "divergent_snapshot": (
         "majority",
         f"{COMMITTED}; {{}}; {REPLACED}; load_snapshot a 2",

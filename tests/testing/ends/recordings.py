@@ -64,6 +64,7 @@ def test_right_calls_after_an_expected_violation(history):
 @BROKEN_AND_RIGHT
 def test_steps_after_the_check(trace, value):
     trace.step("assign", member="a", generation=1, partitions=[0])
+    trace.step("take_assignment", member="a", generation=1, partitions=[0])
     trace.assert_follows("group_contract")
     trace.step("assign", member="b", generation=1, partitions=[value % 2])
 
