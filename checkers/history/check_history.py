@@ -6,7 +6,7 @@ request. The messages of logs are also accounted for, group by group (`checkers.
 
 An operation that no model covers may have changed what later operations return. Then only the history before the first
 such operation is checked. It can be violated, but the verdict is never "holds" (`models.coverage`). The
-verdict is also never "holds" if no operation succeeded, because then no client learned anything.
+verdict is also never "holds" if no rule of some model could have failed (`models.evidence`).
 """
 
 from collections.abc import Iterator, Sequence
@@ -24,6 +24,7 @@ from logproof.checkers.history.linearizability.all_cores import find_cores
 from logproof.checkers.history.linearizability.check import STEPS_MAX, Linearizability, check_linearizability
 from logproof.checkers.history.linearizability.models.catalogue import require_model
 from logproof.checkers.history.linearizability.models.own_model import OwnModel
+from logproof.checkers.history.linearizability.result import PartitionResult
 from logproof.checkers.history.log_ends import (
     count_shortened_logs,
     has_only_stale_ends,
@@ -39,6 +40,7 @@ from logproof.checkers.history.models.coverage import (
     require_methods,
     unify_register_operations,
 )
+from logproof.checkers.history.models.evidence import missing_evidence
 from logproof.checkers.history.models.final_reads import final_reads
 from logproof.checkers.history.models.initial_values import (
     allow_any_initial_value,
@@ -52,13 +54,13 @@ from logproof.checkers.history.models.model_choice import (
     SILENT_MODEL,
     applicable_models,
     count_uncovered_functions,
-    find_silent_models,
     name_of_first,
     operation_starts,
     other_models,
     require_operations,
     weaker_model,
 )
+from logproof.checkers.history.reading.missing_values import missing_values
 from logproof.checkers.history.reading.own_events import without_own_events
 from logproof.checkers.history.result_anomalies import (
     with_anomalies,
@@ -104,8 +106,10 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
 
     # Only what precedes the first uncovered operation is checked. Consumers may not have read everything by then.
     is_cut = bool(uncovered.counts)
-    checked = set_initial_value(history, models, options.initial)
-    if "counter" in models:
+    started = set_initial_value(history, models, options.initial)
+    checked = started
+    has_counts = "counter" in models and not missing_values(history, "counter", is_violated=True)
+    if has_counts:
         checked = with_nil_as_zero(checked)
     settings = replace(
         options.settings, complete=options.settings.complete | declared_kinds(history) - options.settings.missing
@@ -130,8 +134,8 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
         settings=settings,
         uncovered_functions=count_uncovered_functions(history, operations, models),
         uncovered=uncovered,
-        silent_models=find_silent_models(history, models),
-        final_reads=final_reads(isolated) if "counter" in models else None,
+        silent_models=dict(silent_models(started, models, result)),
+        final_reads=final_reads(isolated) if has_counts else None,
         examined=(Examined(len(checked), "event", f"of {history.source}"),),
         never_happened=tuple(missing_successes(history)),
     )
@@ -166,6 +170,17 @@ def analyse_logs(history: History, settings: Settings, others: OtherFiles | None
     )
 
 
+def silent_models(history: History, models: Sequence[str | OwnModel], result: CheckResult) -> Iterator[tuple[str, str]]:
+    """Yield the name of each model for which the history has no evidence, with the reason."""
+    for model, checked in zip(models, result.linearizabilities, strict=False):
+        if checked.verdict != "holds":
+            continue
+        if isinstance(model, str) and (reason := missing_evidence(history, model, models)):
+            yield model, reason
+        elif not checked.has_evidence:
+            yield checked.model, f"No result of a call of the model {checked.model} depends on what calls have stored"
+
+
 def unchecked_operations(result: CheckResult, ignored: Sequence[str]) -> Iterator[NotExamined]:
     """The operations that no model covers, and the models of which no operation shows anything."""
     if result.uncovered.counts:
@@ -174,13 +189,8 @@ def unchecked_operations(result: CheckResult, ignored: Sequence[str]) -> Iterato
         if name not in result.uncovered.counts:
             rule = "--ignore names it" if name in ignored else "such operations don't change what the others return"
             yield NotExamined(f"{name} ({count:,})", "no selected model covers this function", rule)
-    for model in result.silent_models:
-        if model == NO_MODEL:
-            why = "no model covers them. Transactions of databases are out of scope: check those with Elle"
-            yield NotExamined("the operations of the history", why)
-            continue
-        why = f"No operation of the model {model} succeeded that could show a violation, such as a read or a poll."
-        yield NotExamined(SILENT_MODEL + model, f"{why} So the history says nothing about that model.")
+    for model, why in result.silent_models.items():
+        yield NotExamined(SILENT_MODEL + model, f"{why}. So the history says nothing about that model.")
     if count := result.linearizability.sends_without_offset:
         subject = f"the real-time order of {quantity(count, 'acknowledged send')}"
         yield NotExamined(
@@ -200,7 +210,7 @@ def check_models(
     history: History, models: Sequence[str | OwnModel], options: CheckOptions, *, is_cut: bool
 ) -> CheckResult:
     """A result with linearizability and the consistency level alone. `is_cut`: the history is a prefix of another."""
-    results = [check_linearizability(history, model, steps_max=options.steps_max) for model in models]
+    results = [check_model(history, model, options.steps_max) for model in models]
     if is_cut:
         results = [allow_any_initial_value(history, result, options.steps_max) for result in results]
     initial_values = {result.model: find_initial_value(history, result, options.steps_max) for result in results}
@@ -226,6 +236,15 @@ def check_models(
         only_ends_are_stale=any(has_only_stale_ends(history, result) for result in results),
         shortened_logs=max((count_shortened_logs(history, result) for result in results), default=0),
     )
+
+
+def check_model(history: History, model: str | OwnModel, steps_max: int) -> Linearizability:
+    """The linearizability of a model. It is unknown if the history lacks the values that the model compares."""
+    result = check_linearizability(history, model, steps_max=steps_max)
+    if reason := missing_values(history, model, is_violated=result.verdict == "violated"):
+        whole = PartitionResult(None, result.operations, "none", "unknown", reason=reason)
+        return Linearizability("unknown", result.model, result.operations, (whole,))
+    return result
 
 
 def require_fitting_options(options: CheckOptions, model: str, analysis: Analysis | None) -> None:

@@ -30,7 +30,6 @@ from logproof.checkers.history.events.outcomes import outcomes, rows_at_outcomes
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
 )
-from logproof.checkers.history.formats.skipped_lines import unread_field
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.logs.listeners import with_own_listeners
@@ -47,9 +46,16 @@ from logproof.checkers.history.models.model_choice import (
     UNDECIDED_MODEL,
     applicable_models,
 )
-from logproof.checkers.history.reading.both_readings import Checked, check_readings, in_chosen_order, other_readings
+from logproof.checkers.history.reading.both_readings import (
+    Checked,
+    check_readings,
+    in_chosen_order,
+    readings_of_fields,
+    readings_of_times,
+)
 from logproof.checkers.history.reading.own_events import without_own_events
 from logproof.checkers.history.reading.recordings import Recordings
+from logproof.checkers.history.reading.refused_calls import with_refusals_as_failures
 from logproof.checkers.history.reading.related_files import (
     TOOLS,
     families_of,
@@ -60,9 +66,10 @@ from logproof.checkers.history.reading.related_files import (
     settings_for,
 )
 from logproof.checkers.history.reading.time_order import OrderBy
-from logproof.checkers.history.reading.unread_fields import unread_fields
+from logproof.checkers.history.reading.unread_fields import require_no_intervals, unread_fields, untried_field
 from logproof.checkers.history.result_anomalies import with_polls_without_result
 from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical
+from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.scope import Examined, NotExamined
 from logproof.checkers.results.verdict import UserError
 
@@ -180,16 +187,27 @@ def _check_as_read(
     options = request.options
     unread = {history.source: unread_fields(history, options.model) for history in histories.values()}
     in_doubt = {name for names in unread.values() for name in names} - {*options.ignored}
-    if in_doubt and not any({LOG, OFFSETS} & {*applicable_models(history)} for history in histories.values()):
-        in_doubt = set()  # the fields of the format are about logs
+    for one in histories.values():
+        require_no_intervals(one, in_doubt)
+    histories = {file: with_refusals_as_failures(history, options.model) for file, history in histories.items()}
     histories = in_chosen_order(histories, request.order_by)
-    readings = list(other_readings(histories, request.order_by, in_doubt))
+    readings = [
+        *readings_of_times(histories, request.order_by),
+        *readings_of_fields(histories, in_doubt, options.model),
+    ]
 
     def check(read: Mapping[int, History]) -> Checked:
         return _check_family(read, deepcopy(builder) if readings else builder, request)  # a check fills its builder
 
     history, result = check_readings(histories, readings, check)
-    fields = (unread_field(name, source) for source, names in unread.items() for name in names)
+    undecided = " ".join(checked.reason for checked in result.linearizabilities)  # names what may be the values
+    tried = {name for reading in readings for name in reading.fields}
+    fields = (
+        untried_field(name, source, is_ignored=name in options.ignored)
+        for source, names in unread.items()
+        for name in names
+        if name not in tried and shorten_value(name) not in undecided
+    )
     return history, replace(result, not_examined=(*result.not_examined, *fields))
 
 
@@ -406,10 +424,7 @@ def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExam
     is_read = bool(np.any(ledger.deliveries.status != Status.POSITION))
     # A single history need not read or show anything, since another file may do so.
     omissions = [
-        omission
-        for part in parts
-        for omission in part.not_examined
-        if not omission.what.startswith((SILENT_MODEL, "the operations of the history"))
+        omission for part in parts for omission in part.not_examined if not omission.what.startswith(SILENT_MODEL)
     ]
     if not is_read:
         why = "No file has a message that was read, so the files don't show what became of any."

@@ -48,8 +48,8 @@ class CheckResult(TrueIfHolds):
     uncovered_functions: Mapping[str, int] = field(default_factory=dict)
     uncovered: UncoveredOperations = field(default_factory=UncoveredOperations)
     """Operations that no model covers and that may have influenced others. Only the history before them was checked."""
-    silent_models: tuple[str, ...] = ()
-    """The models without any successful operation that reports what became of others, such as a read or a poll."""
+    silent_models: Mapping[str, str] = field(default_factory=dict)
+    """The models of which no rule could have failed on this history, each with the reason."""
     suggested_initial_values: Mapping[str, Json] = field(default_factory=dict)
     """Model -> an initial value with which its objects would be linearizable, where they are not."""
     weaker_models: Mapping[str, str] = field(default_factory=dict)

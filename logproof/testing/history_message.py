@@ -60,6 +60,11 @@ def describe_failure(history: History, result: CheckResult) -> str:
     for model in result.linearizabilities:
         if model.violation is not None and not (is_explained and model.model in (LOG, OFFSETS)):
             lines += explanation(history, model, everything=False)
+    for name, start in result.suggested_initial_values.items():
+        lines.append(
+            printable(f"It holds if every object of the model {name} starts with {start!r}: use initial={start!r}.")
+        )
+    lines += (f'It holds as {other}: use assert_linearizable("{other}").' for other in result.weaker_models.values())
     return "\n".join(lines).strip() or OTHER_FINDINGS[NOT_LINEARIZABLE]
 
 

@@ -23,6 +23,7 @@ from logproof.checkers.history.findings.losses import Losses
 from logproof.checkers.history.missing_faults import describe_missing, missing_faults
 from logproof.checkers.history.models.final_reads import FinalReads
 from logproof.checkers.history.models.model_choice import LOG
+from logproof.checkers.history.reading.both_readings import MEANING
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
@@ -155,6 +156,8 @@ def _reasons_for_unknown(result: CheckResult) -> list[str]:
         reasons.append("operations that no model covers")
     if result.silent_models:
         reasons.append("no operation succeeded that could show a violation")
+    gaps = result.assessment.conclusion.scope.gaps
+    reasons += (f"the verdict depends on {gap.what}" for gap in gaps if gap.what.startswith(MEANING))
     if (account is not None and account.doubts) or not reasons:
         reasons.append("the recording does not show enough")
     if doubts := doubtful_anomalies(result):

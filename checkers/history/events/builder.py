@@ -39,6 +39,8 @@ class HistoryBuilder:
     values: Codes = field(default_factory=Codes)
     fields: dict[int, Mapping[str, Json]] = field(default_factory=dict)
     is_numbered: bool = False
+    has_results: dict[str, bool] = field(default_factory=dict)
+    """For a function, whether any successful completion so far has the field `value`."""
 
     def __post_init__(self) -> None:
         self.events = {name: array(code) for name, code in EVENT_COLUMNS}
@@ -246,6 +248,7 @@ class HistoryBuilder:
             values=self.values,
             fields=self.fields,
             is_numbered=self.is_numbered,
+            without_results=frozenset(function for function, has_any in self.has_results.items() if not has_any),
         )
 
 

@@ -170,6 +170,8 @@ class History:
     """The column `value` as it was recorded, if it has the ids of messages now; see `logs.message_ids`."""
     is_numbered: bool = False
     """Whether `index` is from the recording. Otherwise it only counts the events."""
+    without_results: frozenset[str] = frozenset()
+    """The functions of which no successful completion has the field `value`, not even as null."""
 
     def __len__(self) -> int:
         return len(self.type)

@@ -240,6 +240,7 @@ class BulkEvents:
         empty = np.fromiter((value is None for value in values), np.bool_, len(values))
         require(not np.any(~empty & np.isin(kind, RESULT_KINDS) & (types == EventType.INVOKE)))
         require(not np.any(empty & (kind == Kind.ENQUEUE)) and are_scalars(value_types(values)))
+        self._note_results(raw_values, np.where(types == EventType.OK, kind, NONE))
         offset = np.full(len(lines), NIL)
         counts = np.ones(len(lines), np.int64)
         lacks_tuple = (types == EventType.INVOKE) & (key == NONE) & (~empty | np.isin(kind, RESULT_KINDS))
@@ -249,6 +250,13 @@ class BulkEvents:
             lambda: RowColumns(kind, key, offset, encode_values(values, self._builder)),
             rules_out_tuples=bool(np.any(lacks_tuple)),
         )
+
+    def _note_results(self, values: list[Any], kind: NDArray[np.int64]) -> None:
+        """Note whether the reads have the field `value`. `kind` is NONE for all but successful completions."""
+        has_results = self._builder.has_results
+        for function, code in KINDS.items():
+            if code in RESULT_KINDS and not has_results.get(function) and (is_read := kind == code).any():
+                has_results[function] = any(value is not msgspec.UNSET for value in compress(values, is_read.tolist()))
 
 
 # ------------------------------------------------------------------------------------------------------ bulk operations

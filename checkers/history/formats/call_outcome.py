@@ -132,17 +132,27 @@ def statements_in(fields: Mapping[str, Json]) -> Iterator[Statement]:
             yield Statement(name, value, "unclear")
 
 
-def statements_in_result(function: Json, result: Json) -> Iterator[Statement]:
+def statements_in_result(function: Json, result: Json, argument: Json) -> Iterator[Statement]:
     """What the result of a call that reads nothing, such as a write, says about its outcome.
 
     Any other result is the system's own, such as a new version. But that of a compare-and-set must be understood.
+    It may repeat the argument, or be a list such as [false, 7] that begins with the outcome.
     """
-    if isinstance(result, dict):
+    if result is None:
+        return
+    if function == "cas" and isinstance(result, list) and result and result != argument:
+        yield from statements_in_result(function, result[0], argument) if isinstance(result[0], bool) else ()
+    elif isinstance(result, dict):
         yield from statements_in(result)
     elif isinstance(result, bool) or (function == "cas" and not isinstance(result, list)):
         yield Statement("result", result, outcome_in("success", result) or "ok")
     elif (outcome := outcome_in_word(result)) is not None:
         yield Statement("result", result, outcome)
+
+
+def is_flag(name: str) -> bool:
+    """Whether a field may say with true or false that a call has taken effect."""
+    return meaning_of(name) == "success" or field_of(name) == "result"
 
 
 class SuccessColumns:
@@ -157,7 +167,8 @@ class SuccessColumns:
 
     def add(self, function: Json, statements: Iterable[Statement]) -> None:
         for name, value, outcome in statements:
-            if outcome == "ok" and (meaning_of(name) in ("success", "status") or field_of(name) == "type"):
+            is_outcome = meaning_of(name) in ("success", "status") or field_of(name) == "type"
+            if outcome == "ok" and (is_outcome or (is_flag(name) and value is True)):
                 self._functions.setdefault(name, set()).add(str(function))
                 if HTTP_SUCCESS.fullmatch(str(value)):
                     self._of_http.add(name)
@@ -167,6 +178,8 @@ class SuccessColumns:
         values = {statement.name: statement.value for statement in statements}
         for name, functions in self._functions.items():
             is_expected = str(function) in functions or (not is_query and functions != {"cas"})
+            if field_of(name) == "result":  # a write may have none, even if others return true
+                is_expected = function == "cas" and "cas" in functions
             if (name not in values and is_expected) or (name in self._of_http and str(values.get(name)) == "0"):
                 yield Statement(name, values.get(name), "unclear")
 

@@ -33,6 +33,7 @@ from logproof.checkers.history.formats.call_outcome import (
     StatedOutcomes,
     Statement,
     SuccessColumns,
+    is_flag,
     label_of,
     outcome_of_call,
     stated_outcome,
@@ -196,6 +197,8 @@ class CallRows:
         event = {name: value for name, value in fields.items() if not self._is_about_the_ending(name, value)}
         outcome = self._outcome_of(row)
         completion = event | {"type": outcome, "value": self._result_of(row, outcome), "error": fields.get("error")}
+        if READS_CALLS.get() and "result" not in fields:
+            del completion["value"]
         moment = (start if end is None else end) or 0
         if start is None and fields.get("time") is None and function not in OBSERVATIONS:
             self.refuse('lacks the field "start": each call needs the times of its start and its end')
@@ -215,10 +218,14 @@ class CallRows:
         result = fields.get("result")
         stated, statements = statements_of(row)
         is_call = row.start and row.end and function not in OBSERVATIONS
-        doubts = self._success_columns.doubts(function, statements, is_query=function in QUERIES) if is_call else ()
+        doubts = [*self._success_columns.doubts(function, statements, is_query=function in QUERIES)] if is_call else []
         if function in QUERIES and result is not None:  # the result shows that it has succeeded
-            doubts = (doubt for doubt in doubts if doubt.value is not None)
-        statements += list(doubts)
+            doubts = [doubt for doubt in doubts if doubt.value is not None]
+        statements += doubts
+        if function == "cas" and any(one.value is None and is_flag(one.name) for one in doubts):
+            # JSON often leaves out a flag that is false. The other fields may only say that the request was served.
+            statements = [one for one in statements if one.outcome != "ok"]
+            stated = None if stated and stated.outcome == "ok" else stated
         # An empty field counts only in the rows that need it.
         empty = {label_of(one.name, None) for one in statements if one.value is None}
         outcomes = {label: outcome for label, outcome in self._outcomes.items() if label[1] or label in empty}
@@ -254,7 +261,7 @@ def statements_of(row: Row) -> tuple[Statement | None, list[Statement]]:
     statements = list(statements_in(others))
     function = fields["f"]
     if function not in QUERIES and not READS_CALLS.get() and (fields.get("type") is None or function == "cas"):
-        in_result = statements_in_result(function, fields.get("result"))
+        in_result = statements_in_result(function, fields.get("result"), fields.get("value"))
         statements += (one._replace(name=row.names.get(one.name, one.name)) for one in in_result)
     return None if fields.get("type") is None else statement_of_type(row.names["type"], fields["type"]), statements
 

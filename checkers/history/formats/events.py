@@ -79,6 +79,8 @@ class Events:
         self._builder.begin_event(
             type, self._parse_process(event), function, index=self._parse_index(event), time=self._parse_time(event)
         )
+        if type == EventType.OK and not self._builder.has_results.get(function):
+            self._builder.has_results[function] = "value" in event
         if READS_CALLS.get():
             self._builder.add_row(Kind.OBSERVE)
             named = {name: value for name, value in event.items() if name not in COLUMN_FIELDS}
@@ -218,7 +220,8 @@ class Completions:
         self._merge_operations(
             event, self._rows_of_kinds(invoked, OPERATIONS), self._rows_of_kinds(completed, OPERATIONS)
         )
-        self._check_keys(event, invoked, completed)
+        if event["f"] not in OBJECT_FUNCTIONS:
+            self._check_keys(event, invoked, completed)
 
     def _rows_of_kinds(self, rows: Sequence[int], kinds: Sequence[Kind]) -> list[int]:
         column = self._builder.rows["kind"]

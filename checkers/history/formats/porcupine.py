@@ -6,7 +6,7 @@
 function), `key`, `value`, and `old` and `new` of a compare-and-set. Read from the output is `value`, or the output
 itself if it is not an object. An operation did not happen if its output is false or has `ok` false. It may have
 happened if its output has `unknown` true or an `err`, or if it has no `Return`. A get or put without a key accesses the
-only register. Further fields of an operation, such as `Metadata`, are named in the report, and read only if they give
+only register. Further fields of an operation, such as `Metadata`, become fields of its events, unless they give
 its outcome. Those of its input and output are refused, since they may change what it means.
 
 If one operation returns at the same time at which another is called, they overlap, as in porcupine.
@@ -31,7 +31,7 @@ from logproof.checkers.history.formats.call_outcome import (
     statements_in,
     statements_in_result,
 )
-from logproof.checkers.history.formats.events import Events
+from logproof.checkers.history.formats.events import CHOICES, COLUMN_FIELDS, INTEGER_FIELDS, STRING_FIELDS, Events
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
 from logproof.checkers.history.formats.outcome_fields import TIMEOUT, Outcome, meaning_of
@@ -45,6 +45,8 @@ OPERATION = ("clientid", "input", "output", "call", "return")
 INPUT = ("op", "key", "value", "old", "new")
 OUTPUT = ("value", "ok", "exists", "unknown", "err")
 PART_OF_OPERATION = re.compile(rb'^\s*[{}"]|"(?:input|output|call|return)"\s*:', re.IGNORECASE)
+OF_EVENTS = frozenset((*COLUMN_FIELDS, *INTEGER_FIELDS, *STRING_FIELDS, *CHOICES, "key"))
+"""The names that have a meaning in an event, and none beside an operation."""
 WITHOUT_KEY = {"get": "read", "put": "write"}
 READ_FUNCTIONS = ("get", "read", "dequeue", "drain")
 NEVER_RETURNED = (None, -1, MAX_INTEGER)
@@ -60,6 +62,8 @@ class Operations:
         self._line = 0
         self._calls: list[TimedCall] = []
         self.unread: dict[str, None] = {}
+        self._swaps: dict[bool, int] = {}
+        """The line of the first compare-and-set that says that it has swapped, and of the first that says nothing."""
 
     def add(self, text: bytes, line: int) -> None:
         self._line = line
@@ -81,8 +85,7 @@ class Operations:
         value = (
             [input_fields.get("old"), input_fields.get("new")] if "new" in input_fields else input_fields.get("value")
         )
-        others = {name: value for name, value in operation.items() if name not in OPERATION}
-        self.unread |= dict.fromkeys(name for name in others if meaning_of(name) is None)
+        event |= self._own_fields({name: value for name, value in operation.items() if name not in OPERATION})
         call = self._parse_time(operation, "call")
         invoke = event | {"type": "invoke", "value": value}
         if operation.get("return") in NEVER_RETURNED:
@@ -92,18 +95,38 @@ class Operations:
         if end < call:
             self._refuse(f"Return = {end}: must not be before Call = {call}")
         is_read = function in READ_FUNCTIONS
+        kind = self._outcome_of(function, value, operation, output_fields)
+        if is_read and kind == "ok":
+            value = None if output_fields.get("exists") is False else output_fields.get("value")
+        completion = event | {"type": kind, "value": value}
+        if is_read and "output" not in operation:
+            del completion["value"]
+        self._calls.append(TimedCall(line, call, end, invoke, completion))
+
+    def _own_fields(self, others: Mapping[str, Json]) -> dict[str, Json]:
+        """The further fields of an operation that its events get. Those that would mean more there are only named."""
+        own = {name: value for name, value in others.items() if meaning_of(name) is None and value is not None}
+        self.unread |= dict.fromkeys(name for name in own if name in OF_EVENTS)
+        return {name: value for name, value in own.items() if name not in OF_EVENTS}
+
+    def _outcome_of(
+        self, function: str, argument: Json, operation: Mapping[str, Any], output_fields: Mapping[str, Any]
+    ) -> str:
+        """The type of an operation's completion, from its output and its further fields."""
+        output = operation.get("output")
+        others = {name: value for name, value in operation.items() if name not in OPERATION}
+        is_read = function in READ_FUNCTIONS
         if isinstance(output, bool) and not is_read:
             output_fields = {"ok": output}
         kind = _completion_type(function, output_fields)
         statements = [*statements_in(others), *([] if kind == "ok" else [Statement("Output", output, kind)])]
         if kind == "ok" and not is_read and not isinstance(output, dict):
-            statements += statements_in_result(function, output)
+            statements += statements_in_result(function, output, argument)
         stated = stated_outcome({**others, "result": output}, self._outcomes)
-        kind = stated or outcome_of_call(None, statements, self._refuse)
-        if is_read and kind == "ok":
-            value = None if output_fields.get("exists") is False else output_fields.get("value")
-        completion = event | {"type": kind, "value": value}
-        self._calls.append(TimedCall(line, call, end, invoke, completion))
+        if function == "cas" and kind == "ok" and stated is None:
+            says_so = output_fields.get("ok") is True or any(one.outcome == "ok" for one in statements)
+            self._swaps.setdefault(says_so, self._line)
+        return stated or outcome_of_call(None, statements, self._refuse)
 
     def _parse_function(self, name: Json) -> str:
         if not isinstance(name, str) or not name:
@@ -134,6 +157,9 @@ class Operations:
 
         If a client calls while it waits for a response, it counts as several processes.
         """
+        if self._swaps.keys() == {True, False}:
+            self._line = self._swaps[False]
+            self._refuse("the cas does not say that it has swapped, as others do; write `ok` also if it is false")
         builder = HistoryBuilder(self._name, lambda: f"{self._name}, line {self._line}")
         events = Events(FieldEncoder(builder))
         for line, event in events_in_order(self._calls):

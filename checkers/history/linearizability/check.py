@@ -35,7 +35,7 @@ from logproof.checkers.results.verdict import UserError, VerdictName, worst
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance, at
 lazy from logproof.checkers.history.linearizability.explanation import Explanation, explain
-lazy from logproof.checkers.history.linearizability.models.custom_model import custom_model
+lazy from logproof.checkers.history.linearizability.models.custom_model import custom_model, has_evidence
 lazy from logproof.checkers.history.linearizability.plain_class.check import check_class
 lazy from logproof.checkers.history.linearizability.plain_class.model import ClassModel
 lazy from logproof.checkers.history.linearizability.set_order import decode_sets
@@ -87,6 +87,8 @@ def check_linearizability(
 def _check_spec(history: History, instance: Instance, steps_max: int) -> Linearizability:
     """Check a history against a spec. If the spec's actions allow an order, the violation names the properties."""
     result = _check_model(history, custom_model(instance), steps_max)
+    if result.verdict == "holds":
+        return replace(result, has_evidence=has_evidence(instance, history))
     spec = instance.spec
     failure = result.violation
     if failure is None or not (spec.invariants or spec.step_properties):

@@ -57,6 +57,8 @@ class Linearizability(TrueIfHolds):
     """The violation of the object that stops being linearizable first."""
     sends_without_offset: int = 0
     """The number of acknowledged sends that are left out of their log's order, because their offsets are unknown."""
+    has_evidence: bool = True
+    """False if the history holds for a class or a spec, and no result depends on what its calls have stored."""
 
     @property
     def steps(self) -> int:

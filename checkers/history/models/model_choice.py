@@ -47,25 +47,8 @@ MODEL_OF: Mapping[Kind, str] = {
     Kind.FETCH: OFFSETS,
 }
 """The model of each kind of micro-operation. The models of a history are ordered as here."""
-INFORMATIVE = frozenset(Kind) - {
-    Kind.SEND,
-    Kind.ASSIGN,
-    Kind.SUBSCRIBE,
-    Kind.WRITE,
-    Kind.PUT,
-    Kind.APPEND,
-    Kind.ADD,
-    Kind.DELETE,
-    Kind.ENQUEUE,
-}
-"""The kinds of micro-operations whose results can show what became of others. The rest only write or prepare."""
 LOG_FUNCTIONS = {"send", "poll", "txn", "assign", "subscribe", "seek", PROCESSED, *TOPIC_FUNCTIONS}
 """The functions that belong to the model of logs even if they have no micro-operations."""
-
-
-def find_silent_models(history: History, models: Sequence[str | OwnModel]) -> tuple[str, ...]:
-    """The built-in models about which the history says nothing, since no read or poll of theirs succeeded."""
-    return tuple(model for model in models if isinstance(model, str) and not is_informative(history, model))
 
 
 def name_of_first(models: Sequence[str | OwnModel]) -> str:
@@ -76,14 +59,6 @@ def name_of_first(models: Sequence[str | OwnModel]) -> str:
 def has_observations(history: History) -> bool:
     """Whether the history has observations of brokers or groups, in which anomalies can be found."""
     return any(history.functions.find(name) != NONE for name in OBSERVATIONS)
-
-
-def is_informative(history: History, model: str) -> bool:
-    """Whether some operation of a model succeeded and reveals the effects of others, or an observation concerns it."""
-    if model in (LOG, OFFSETS) and has_observations(history):
-        return True
-    rows = np.isin(history.kind, np.array(sorted(INFORMATIVE.intersection(MODELS[model].kinds)), np.int8))
-    return bool(np.any(history.type[history.event[rows]] == EventType.OK))
 
 
 def applicable_models(history: History) -> tuple[str, ...]:

@@ -16,6 +16,8 @@ def test_a_get_before_any_write(tmp_path, write, value, code):
         {"process": 0, "type": "ok", "f": "get", "key": "x", "value": value},
         {"process": 0, "type": "invoke", "f": write, "key": "x", "value": "a"},
         {"process": 0, "type": "ok", "f": write, "key": "x", "value": "a"},
+        {"process": 0, "type": "invoke", "f": "get", "key": "x", "value": None},
+        {"process": 0, "type": "ok", "f": "get", "key": "x", "value": "a"},
     ]
     path = tmp_path / "history.jsonl"
     path.write_text("\n".join(map(json.dumps, events)))

@@ -7,7 +7,7 @@ import logproof
 
 def call(function, outcome):
     return [
-        {"process": 0, "type": kind, "f": function, "value": None if function == "read" else 1}
+        {"process": 0, "type": kind, "f": function, "value": None if (function, kind) == ("read", "invoke") else 1}
         for kind in ("invoke", outcome)
     ]
 
@@ -25,16 +25,14 @@ def never_happened(folder, events):
 
 
 def test_a_thin_history_names_its_gaps(tmp_path):
-    assert never_happened(
-        tmp_path, call("read", "ok") + during_a_fault(call("write", "fail") + call("read", "info"))
-    ) == [
-        "a success of most calls (only 1 of 3 succeeded)",
-        "a successful write (in 1 call)",
+    events = call("write", "info") + call("read", "ok") + during_a_fault(call("write", "fail") + call("read", "info"))
+    assert never_happened(tmp_path, events) == [
+        "a success of most calls (only 1 of 4 succeeded)",
+        "a successful write (in 2 calls)",
         "a successful call during a fault (1 of 1 fault: start)",
     ]
 
 
 def test_a_history_with_successes_has_none(tmp_path):
-    assert (
-        never_happened(tmp_path, during_a_fault(call("read", "ok") + call("write", "fail")) + call("write", "ok")) == []
-    )
+    events = call("write", "ok") + during_a_fault(call("read", "ok") + call("write", "fail"))
+    assert never_happened(tmp_path, events) == []

@@ -27,9 +27,9 @@ def save(folder, name, content):
 
 FILES = {
     "events": [*events_of(WRITE), *events_of(READ, colour="red")],
-    "edn": "{:process 0, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value nil, :colour :red}\n",
-    "calls": "client,op,value,result,start,end,colour\n0,read,,,1,2,red\n",
-    "porcupine": [OPERATION | {"Colour": "red"}],
+    "edn": "{:process 0 :type :invoke :f :write :value 1}\n{:process 1 :type :ok :f :read :value 1 :colour :red}",
+    "calls": "client,op,value,result,start,end,colour\n0,write,1,,1,2,red\n0,read,,1,3,4,red\n",
+    "porcupine": [OPERATION | {"Input": {"op": "put", "value": 1}}, OPERATION | {"Output": 1, "Colour": "red"}],
     "csv export": "topic,partition,offset,value,colour\nt,0,0,a,red\n",
     "json export": [RECORD | {"colour": "red"}],
     "late in an export": [*(RECORD | {"offset": n} for n in range(3000)), RECORD | {"offset": 3000, "colour": "red"}],
@@ -64,7 +64,7 @@ def test_a_send_that_has_failed_is_no_acknowledgement(sent, tmp_path):
 
 @pytest.mark.parametrize(("read", "by_lines", "by_times"), [(None, "holds", "violated"), (1, "violated", "holds")])
 def test_joined_files_have_no_verdict_until_the_user_says_what_gives_the_order(read, by_lines, by_times):
-    joined = [*events_of(READ | {"value": read}, 20), *events_of(WRITE, 10)]
+    joined = [*events_of(READ | {"value": read}, 20), *events_of(WRITE, 10), *events_of(READ | {"process": 0}, 30)]
     verdicts = [check_history(joined, order_by=order).verdict for order in (None, "lines", "times")]
     assert verdicts == ["unknown", by_lines, by_times]
     assert "--order-by times" in check_history(joined).scope.gaps[0].reason
@@ -72,10 +72,10 @@ def test_joined_files_have_no_verdict_until_the_user_says_what_gives_the_order(r
 
 @pytest.mark.parametrize(
     ("read", "indexes", "verdict"),
-    [(None, (0, 1, 2, 3), "unknown"), (1, (0, 1, 2, 3), "violated"), (1, (0, 1, 0, 1), "unknown")],
+    [(None, range(6), "unknown"), (1, range(6), "violated"), (1, (0, 1, 0, 1, 2, 3), "unknown")],
 )
 def test_one_count_of_all_events_shows_that_no_files_were_joined(read, indexes, verdict, tmp_path):
-    events = [*events_of(READ | {"value": read}, 20), *events_of(WRITE, 10)]
+    events = [*events_of(READ | {"value": read}, 20), *events_of(WRITE, 10), *events_of(READ | {"process": 0}, 30)]
     numbered = [event | {"index": index} for event, index in zip(events, indexes, strict=True)]
     for history in numbered, save(tmp_path, "numbered", numbered):
         result = check_history(history)
@@ -132,9 +132,7 @@ def test_a_field_that_may_be_meant_as_another_one_hides_no_fault(name):
 
 
 def test_times_that_change_no_verdict_are_only_named():
-    result = check_history(
-        [*events_of(READ | {"value": None}, 20), *events_of(READ | {"process": 2, "value": None}, 10)]
-    )
+    result = check_history([*events_of(WRITE, 1), *events_of(READ, 20), *events_of(READ | {"process": 2}, 10)])
     assert (result.verdict, result.not_examined[0].what) == ("holds", "which order the events really had")
 
 
@@ -154,7 +152,7 @@ def test_the_files_of_the_processes_in_a_row_get_the_verdict_of_their_merge():
         for process in range(3):
             own_times = iter(sorted(times[4 * process : 4 * process + 4]))
             for function in ("write", "read"):
-                call = {"process": process, "f": function, "value": chance.randrange(2), "group": str(process)}
+                call = {"process": process, "f": function, "value": chance.randrange(2), "member": str(process)}
                 joined += (event | {"time": next(own_times)} for event in events_of(call))
         verdict = check_history(sorted(joined, key=lambda event: event["time"])).verdict
         verdicts.add(verdict)

@@ -22,8 +22,9 @@ Each key is an object of its own, which starts in the initial state, unless an a
 
 import itertools
 from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import lru_cache, partial
+from functools import cache, lru_cache, partial
 from math import prod
 
 import numpy as np
@@ -32,12 +33,14 @@ from logproof.checkers.history.events.history import INTERNED, NIL, NONE, EventT
 from logproof.checkers.history.linearizability.calls import Calls, operations_of
 from logproof.checkers.history.linearizability.models.catalogue import Model
 from logproof.checkers.history.linearizability.models.encoders import Encoding, encode_effects
+from logproof.checkers.history.linearizability.models.guards import has_guard
 from logproof.checkers.history.linearizability.wing_gong_lowe.encoding import Effects
 from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import NOTHING
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 from logproof.checkers.history.linearizability.wing_gong_lowe.transition import stepper
 from logproof.checkers.results.verdict import UserError
-from logproof.specs.language.instance import Instance
+from logproof.specs.language.encoding import Words
+from logproof.specs.language.instance import FAULT_ERRORS, Instance
 from logproof.specs.language.nearest_names import nearest_names
 from logproof.specs.language.schema import Scalar
 
@@ -95,6 +98,43 @@ def custom_model(instance: Instance) -> Model:
     return Model(instance.spec.name, instance.spec.doc, kinds=(), encode=encode, calls=calls, sources_suffice=False)
 
 
+def has_evidence(instance: Instance, history: History) -> bool:
+    """Whether the spec could have refused some successful call because of what calls have stored.
+
+    Such a call is impossible in the initial state. Or it has a guard, and it or an earlier call changes that state.
+    """
+    actions = instance.actions
+    names = {action.name for action in actions}
+    is_keyed = any(name == "key" for action in actions for name, _ in action.parameters)
+    has_properties = bool(instance.spec.invariants or instance.spec.step_properties)
+    encoder = _Encoder(instance, history, hidden_choices(instance, history))
+    start = next(instance.initial_states())
+
+    @cache
+    def successors(rows: tuple[tuple[int, ...], ...]) -> set[Words]:
+        states = set[Words]()
+        for number, *binding in rows:
+            with suppress(*FAULT_ERRORS):  # the spec need not work in an order that the history does not have
+                if (state := instance.fire(start, actions[number], tuple(binding))) is not None:
+                    states.add(instance.encode(state))
+        return states
+
+    changed = set[int]()
+    operations = operations_of(history)
+    for event, complete in zip(map(int, operations.event), map(int, operations.complete), strict=True):
+        if complete == OPEN or history.function_name(event) not in names:
+            continue
+        rows = tuple(encoder.alternatives(event, complete))
+        key = NONE if is_keyed else key_of(history, event)
+        changes = bool(successors(rows) - {instance.encode(start)})
+        may_be_refused = has_guard(actions[rows[0][0]].source) or (has_properties and changes)
+        if not successors(rows) or (may_be_refused and (changes or key in changed)):
+            return True
+        if changes:
+            changed.add(key)
+    return False
+
+
 def custom_calls(history: History, functions: frozenset[str], *, one_object: bool) -> Calls:
     """The operations with certain functions, each as one call."""
     known = [number for number, name in enumerate(history.functions.names) if name in functions]
@@ -138,7 +178,7 @@ class _Encoder:
         effects: dict[tuple[tuple[int, ...], ...], int] = {}
         ends_of_calls = zip(calls.event.tolist(), calls.complete.tolist(), strict=True)
         effect = [
-            effects.setdefault(tuple(self._alternatives(event, end)), len(effects)) for event, end in ends_of_calls
+            effects.setdefault(tuple(self.alternatives(event, end)), len(effects)) for event, end in ends_of_calls
         ]
         # A row is the number of an action and its arguments, padded with zeros.
         width = 1 + max(1, *(len(action.parameters) for action in self.instance.actions))
@@ -155,7 +195,7 @@ class _Encoder:
         encoded = encode_effects(stepper(self.instance, is_users=True), calls, table, np.array(effect, np.int64))
         return Encoding(replace(encoded, deterministic=False), lambda state: f"the state is {state!r}")
 
-    def _alternatives(self, event: int, complete: int) -> Iterator[tuple[int, ...]]:
+    def alternatives(self, event: int, complete: int) -> Iterator[tuple[int, ...]]:
         """The action of an operation with each combination of its possible arguments.
 
         If there are too many for an operation that completes after the events under consideration, the arguments of its
@@ -170,7 +210,7 @@ class _Encoder:
         partner = int(self.history.partner[event])
         completes_later = complete == OPEN and partner != NONE and self.history.type[partner] == EventType.OK
         if count > ALTERNATIVES_MAX and completes_later:
-            return self._alternatives(event, partner)
+            return self.alternatives(event, partner)
         if count > ALTERNATIVES_MAX:
             raise self._error(
                 event, f"its parameters may have {count} combinations of values; at most {ALTERNATIVES_MAX} are tried"

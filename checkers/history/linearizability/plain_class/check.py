@@ -8,6 +8,7 @@ from logproof.checkers.history.events.history import History
 from logproof.checkers.history.linearizability.budget import Budget
 from logproof.checkers.history.linearizability.models.catalogue import SEARCH
 from logproof.checkers.history.linearizability.plain_class.any_result import AnyResult
+from logproof.checkers.history.linearizability.plain_class.evidence import has_evidence
 from logproof.checkers.history.linearizability.plain_class.explanation import Explainer
 from logproof.checkers.history.linearizability.plain_class.model import ClassModel
 from logproof.checkers.history.linearizability.plain_class.operations import Operation, describe, operations_by_key
@@ -55,12 +56,13 @@ def check_class(history: History, model: ClassModel, steps_max: int) -> Lineariz
         partitions.append(PartitionResult(key, len(operations), SEARCH, verdict, steps, reason))
         if verdict == "violated":
             explainers.append(Explainer(model, key, operations, search, steps))
-    shared.require_unchanged()
     verdicts = [partition.verdict for partition in partitions]
+    is_shown = worst(verdicts) != "holds" or any(has_evidence(model, operations) for _, operations in objects)
+    shared.require_unchanged()
     budget = Budget(limit)
     first = min(explainers, key=lambda explainer: explainer.find_end(budget), default=None)
     violation = None if first is None else first.violation(is_first="unknown" not in verdicts)
-    return Linearizability(worst(verdicts), model.name, total, tuple(partitions), violation)
+    return Linearizability(worst(verdicts), model.name, total, tuple(partitions), violation, has_evidence=is_shown)
 
 
 def require_own_state(model: ClassModel, operations: Sequence[Operation], shared: SharedState) -> None:

@@ -81,7 +81,9 @@ def test_a_stale_read_is_found_in_each_form(name, tmp_path):
 )
 def test_the_outcome_of_a_write_decides_what_may_be_read(write, verdicts, tmp_path):
     reads = (row(1, "read", value, 30, 40) for value in (0, 1))
-    assert tuple(check([write, read], tmp_path, initial=0).verdict for read in reads) == verdicts
+    successes = {"success": True, "http_status": 200} if write.get("success") else {}
+    first = row(0, "write", 0, 1, 2, **successes)
+    assert tuple(check([first, write, read], tmp_path).verdict for read in reads) == verdicts
 
 
 @pytest.mark.parametrize(
@@ -155,7 +157,8 @@ def test_the_verdict_is_that_of_trying_all_orders(seed, tmp_path):
         row(chance.randrange(2), function, chance.randrange(2), start, start + chance.randrange(3))
         for function, start in zip(functions, starts, strict=True)
     ]
-    assert (check(rows, tmp_path, initial=0).verdict == "holds") == is_linearizable(rows)
+    first = row(0, "write", 0, -3, -2)
+    assert check([first, *rows], tmp_path).verdict == ("holds" if is_linearizable(rows) else "violated")
 
 
 def send(offset, start):

@@ -14,7 +14,7 @@ from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.results.verdict import UserError
 from tests.command_line import logproof
 
-TEXT = '{"process": 0, "type": "ok", "f": "read", "note": "é😀"}\n' * 200
+TEXT = '{"process": 0, "type": "ok", "f": "read", "value": 1, "note": "é😀"}\n' * 200
 PACKINGS = {
     "plain": bytes,
     "gzip": gzip.compress,
@@ -61,7 +61,7 @@ def test_the_command_and_the_function_take_a_limit(tmp_path, capsys):
     path.write_text(TEXT, encoding="utf-8")
     assert (2, []) == logproof("check", path, "--max-size", "1KiB")
     assert "limit of 1,024 bytes" in capsys.readouterr().err
-    assert 0 == logproof("check", path, "--max-size", "1MB")[0]
+    assert 1 == logproof("check", path, "--max-size", "1MB", "--initial", "2")[0]
     with pytest.raises(UserError, match="limit of 1,024 bytes"):
         api.check_history(path, max_size=1024)
 
