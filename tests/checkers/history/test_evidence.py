@@ -180,6 +180,11 @@ LOGS = {
     "a timed-out send may be there": (ALL_SENDS + READ + OPEN_SEND + commit("a", 1, 4), {}, "holds"),
     "it does not fill the gap": (ALL_SENDS + READ + OPEN_SEND + commit("a", 1, 50), {}, "unknown"),
     "a broker shows a longer log": (READ + note("b", "high_watermark", {"t-0": 9}) + commit("a", 1, 9), {}, "holds"),
+    "the log has the highest end": (
+        READ + OPEN_SEND + note("b", "high_watermark", {"t-0": 2**63 - 1}) + commit("a", 1, 3),
+        {},
+        "holds",
+    ),
     "only a fetch shows the commit": (ALL_SENDS + READ + fetch(50), {}, "violated"),
     "an owner waits, and misses the first": (every(1, assigned("a", 1) + WAITING + LATE), {}, "unknown"),
     "it does so without times": (assigned("a", 1) + WAITING + LATE, {}, "unknown"),

@@ -20,6 +20,7 @@ from logproof.checkers.history.events.history import NIL, NONE, EventType, Kind
 from logproof.checkers.history.events.outcomes import rows_at_outcomes
 from logproof.checkers.history.logs.subscriptions import events_of
 from logproof.checkers.history.logs.topics import DELETE_RECORDS, LOG_START, topic_of
+from logproof.checkers.host.files.json_input import MAX_INTEGER
 from logproof.checkers.results.scope import NotExamined
 lazy from logproof.checkers.history.anomalies.groups.backlogs import clients_of_group
 
@@ -144,7 +145,7 @@ def commits_beyond_sends(models: Sequence[GroupModel]) -> Iterator[Case]:
         is_declared = SENDS in model.settings.complete and model.analysis.others is None
         for commit in commits_and_their_traces(model):
             log = int(model.analysis.log_of_key[commit.key])
-            if commit.offset <= shown[log] + unplaced[log] or ledger.logs[log].topic not in sent_topics:
+            if commit.offset - int(unplaced[log]) <= shown[log] or ledger.logs[log].topic not in sent_topics:
                 continue
             if is_recreated[log] or (fates.settings.partial and not (is_declared and is_acknowledged[log])):
                 continue
@@ -159,7 +160,8 @@ def shown_ends(models: Sequence[GroupModel]) -> Ints:
     ledger = fates.ledger
     messages = fates.messages
     ends = np.zeros(len(ledger.logs), np.int64)
-    np.maximum.at(ends, messages.log[messages.is_known], messages.offset[messages.is_known] + 1)
+    last = np.minimum(messages.offset[messages.is_known], MAX_INTEGER - 1)
+    np.maximum.at(ends, messages.log[messages.is_known], last + 1)
     for log, end in ledger.log_ends.items():
         ends[log] = max(int(ends[log]), end)
     for model in models:
@@ -168,7 +170,8 @@ def shown_ends(models: Sequence[GroupModel]) -> Ints:
         rows = rows[(history.key[rows] != NONE) & (history.offset[rows] != NIL)]
         events = history.event[rows]
         sizes = np.where(events_of(history, "batch")[events], history.value[rows], events_of(history, "record")[events])
-        np.maximum.at(ends, model.analysis.log_of_key[history.key[rows]], history.offset[rows] + sizes)
+        reached = np.minimum(history.offset[rows], MAX_INTEGER - sizes) + sizes
+        np.maximum.at(ends, model.analysis.log_of_key[history.key[rows]], reached)
     return ends
 
 
