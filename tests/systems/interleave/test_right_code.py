@@ -101,6 +101,8 @@ async def test_each_run_has_its_own_fixtures(folder, history):
         call.ok(None)
     with history.call("write", "x", 1):
         pass
+    with history.call("read", "x") as call:
+        call.ok(1)
     history.assert_linearizable("register")
 
 

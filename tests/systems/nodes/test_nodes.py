@@ -240,6 +240,7 @@ async def test_nothing_that_a_node_does_while_it_crashes_has_an_effect(nodes, tr
     assert 0 < len(unwound) <= node.restarts
     nodes.assert_no_exceptions()
     trace.step("send", record="x")
+    trace.step("acknowledge", record="x", offset=0)
     trace.assert_follows("log_contract")
 
 
