@@ -156,5 +156,6 @@ async def test_a_step_of_a_thread_triggers_a_fault(nodes, trace):
     node = nodes.start("broker", lambda _node: asyncio.to_thread(trace.step, "become_leader", replica=0, epoch=1))
     nodes.inject(Kill(Leader(), when=OnStep("become_leader")))
     await asyncio.sleep(1)
-    trace.assert_follows("majority_contract")
     assert not node.is_running
+    trace.step("become_leader", replica=1, epoch=2)
+    trace.assert_follows("majority_contract")
