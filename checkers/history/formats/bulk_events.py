@@ -1,9 +1,10 @@
 """Reads the most common events of JSON Lines in blocks of thousands, several times faster than one by one.
 
 The bulk reader accepts sends, polls, transactions and the common events of groups, with the fields of `KnownFields`.
-It also accepts operations on a single register, key or queue that have no other fields. Their process, function and
-keys must have occurred before. Lines are decoded together and turned into columns list by list. If a block has any
-other event, `BulkEvents.add` changes nothing and returns False. The general reader then reads it, and reports errors.
+It also accepts operations on a single register, key or queue whose other fields are plain values of the user's own.
+Their process, function and keys must have occurred before. Lines are decoded together and turned into columns list by
+list. If a block has any other event, `BulkEvents.add` changes nothing and returns False. The general reader then reads
+it, and reports errors.
 
 Repeated names in an object are detected by counting colons: every name has one, so a repeated name gives more colons
 than names. (A string with a colon does so as well. It is left to the general reader for this reason only.)
@@ -20,9 +21,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.events.builder import EventColumns, HistoryBuilder, RowColumns, int_column
+from logproof.checkers.history.events.completeness import DECLARATION
 from logproof.checkers.history.events.history import INTERNED, NIL, NONE, EventType, Json, Kind
-from logproof.checkers.history.formats.events import merge_with_invokes
+from logproof.checkers.history.formats.events import CHOICES, INTEGER_FIELDS, STRING_FIELDS, merge_with_invokes
 from logproof.checkers.history.formats.field_values import FieldEncoder
+from logproof.checkers.history.formats.method_calls import CALL
 from logproof.checkers.host.files.json_input import MAX_INTEGER
 
 NO_INDEX = -1
@@ -114,6 +117,10 @@ class Access(Line, gc=False, kw_only=True):
 
 
 TRANSACTIONS_DECODER = msgspec.json.Decoder(Transaction)
+OBJECTS_DECODER = msgspec.json.Decoder(dict[str, int | float | bool | str | None])
+ACCESS_FIELDS = frozenset(Access.__struct_fields__)
+CHECKED_FIELDS = frozenset((*INTEGER_FIELDS, *STRING_FIELDS, *CHOICES, CALL, DECLARATION, "rebalance_log"))
+"""The fields whose values the general reader checks or converts."""
 FIELDS_DECODER = msgspec.json.Decoder(KnownFields)
 ACCESSES_DECODER = msgspec.json.Decoder(Access)
 
@@ -183,6 +190,8 @@ class BulkEvents:
         fields: list[dict[str, Json]] = []
         if further_names and isinstance(lines[0], Transaction):
             fields = msgspec.to_builtins(FIELDS_DECODER.decode_lines(block))
+        elif further_names:
+            fields = own_fields(block)
         if further_names != sum(map(len, fields)) or np.any(index < NO_INDEX):
             return False
         builder.is_numbered |= bool(np.any(index != NO_INDEX))
@@ -380,6 +389,18 @@ class BulkOperations:
             cells[records] = _object_column(self._record_values)
             value = encode_values(cells.tolist(), builder)
         return RowColumns(kind, key, offset, value)
+
+
+def own_fields(block: bytes) -> list[dict[str, Json]]:
+    """The further fields of each access in a block."""
+    first_line = block[: block.find(b"\n") + 1] or block
+    require(first_line.count(b":") == len(OBJECTS_DECODER.decode(first_line)))  # spares the work for a text with colons
+    fields: list[dict[str, Json]] = [
+        {name: value for name, value in line.items() if name not in ACCESS_FIELDS and value is not None}
+        for line in OBJECTS_DECODER.decode_lines(block)
+    ]
+    require(CHECKED_FIELDS.isdisjoint(chain.from_iterable(fields)))
+    return fields
 
 
 def value_types(values: Iterable[Any]) -> set[type]:

@@ -9,6 +9,7 @@ from logproof import UserError
 from logproof.checkers.history.formats import json_lines
 from logproof.checkers.history.formats.bulk_events import BulkEvents
 from tests.benchmarks.recorded_logs import KINDS, write
+from tests.checkers.history import object_runs
 from tests.checkers.history.anomalies.groups.forms import draw_form, history_files
 from tests.checkers.history.anomalies.groups.short_runs import generate
 from tests.checkers.history.any_history import LOGS, Chance
@@ -57,6 +58,32 @@ def test_blocks_of_any_size_give_what_single_lines_give(seeds, monkeypatch):
         with monkeypatch.context() as patch:
             patch.setattr(BulkEvents, "add", lambda *_: False)
             assert read(blocks) == at_once, seed
+
+
+@pytest.mark.parametrize(
+    "odd",
+    [
+        {},
+        {"node": None},
+        {"node": "a:b"},
+        {"node": [1]},
+        {"node": 2**70},
+        {"version": 3},
+        {"version": "3"},
+        {"end": 1},
+        {"lag": 0.5},
+    ],
+    ids=str,
+)
+def test_the_own_fields_of_accesses_are_read_as_in_single_lines(odd, monkeypatch):
+    calls = object_runs.generate("register", 1)
+    events = [event | {"node": f"n{event['process']}"} for event in object_runs.as_events(calls) * 3]
+    events[-3] |= odd
+    lines = [json.dumps(event).encode() + b"\n" for event in events]
+    blocks = [b"".join(lines[at : at + 5]) for at in range(0, len(lines), 5)]
+    at_once = read(blocks)
+    monkeypatch.setattr(BulkEvents, "add", lambda *_: False)
+    assert read(blocks) == at_once
 
 
 @pytest.mark.parametrize("kind", KINDS)
