@@ -101,7 +101,7 @@ def declared_searches(instance: Instance, options: SearchOptions) -> Iterator[Fu
     skipped = set(select(spec).names).difference(chosen.names)
     bugs: list[Variant | Ablation] = [instance.variant]
     bugs += (flag for flag in spec.ablations if flag.name in further_ablations(instance))
-    for expect in (expect for bug in bugs for expect in bug.expects):
+    for expect in chain.from_iterable(bug.expects for bug in bugs):
         if expect.breaks not in skipped:
             yield Further(expect.bounds, has_liveness=expect.breaks in chosen.liveness)
     further = FURTHER_BOUNDS.get(spec.name) or SMALL_FURTHER_BOUNDS.get(spec.name)

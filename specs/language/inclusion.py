@@ -126,7 +126,8 @@ class Include:
         """A refinement of the part as one of the whole. The upper spec follows the bounds that replace the part's."""
         mapping: Function = self.substitute(of_part.mapping)
         if self.under is not None:
-            state, upper = names = required_parameters(mapping)
+            names = required_parameters(mapping)
+            state, upper = names
             callee = name_for_calls(mapping, names)
             name = self.prefix + mapping.__name__.strip("<>").replace("lambda", "unnamed")
             mapping = define(name, names, [f"{callee}({state}.{self.under}, {upper})"], {callee: mapping})
