@@ -17,7 +17,7 @@ from logproof.checkers.explore.selection import select
 from logproof.checkers.host.load_spec import further_ablations, instantiate
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, Unknown, Verdict
-from logproof.specs.catalogue import find_spec
+from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language import Ablation, Spec, Variant, evaluate
 from logproof.specs.language.instance import Instance
 
@@ -105,7 +105,7 @@ def declared_searches(instance: Instance, options: SearchOptions) -> Iterator[Fu
         if expect.breaks not in skipped:
             yield Further(expect.bounds, has_liveness=expect.breaks in chosen.liveness)
     further = FURTHER_BOUNDS.get(spec.name) or SMALL_FURTHER_BOUNDS.get(spec.name)
-    if further and spec is find_spec(spec.name):
+    if further and is_included(spec):
         yield from map(Further, further)
 
 
@@ -122,6 +122,25 @@ def bounds_that_enable(action: str, instance: Instance, given: Collection[str]) 
         if is_in_range and all(evaluate(limit, values | changed) != 0 for limit in limits):
             return changed
     return {}
+
+
+def enabling_searches(never_taken: Collection[str], instance: Instance, given: Collection[str]) -> Iterator[Further]:
+    """One for each action that no search has taken by its turn. A mistake may need several, so the last has them all.
+
+    The included specs would be too large for that, and `verify` has their larger searches.
+    """
+    together: dict[str, int] = {}
+    for name in list(never_taken):
+        if name in never_taken:
+            bounds = bounds_that_enable(name, instance, given)
+            together |= bounds
+            yield Further(bounds)
+    if not is_included(instance.spec):
+        yield Further(together)
+
+
+def is_included(spec: Spec) -> bool:
+    return spec.name in NAMES and spec is find_spec(spec.name)
 
 
 def of_use(searches: Iterable[Further], spec: Spec, options: SearchOptions) -> Iterable[Further]:
@@ -150,7 +169,7 @@ def search_further(
         return instance, first
     in_memory = replace(options, checkpoint=None, spill=None, executor=None, coverage=False)
     never_taken = dict.fromkeys(name for name, count in first.fired.items() if not count)
-    enabling = (Further(bounds_that_enable(name, instance, given)) for name in list(never_taken) if name in never_taken)
+    enabling = enabling_searches(never_taken, instance, given)
     searched = [Further(instance.bounds, has_liveness=True)]
     notes = list(first.notes)
     for bounds, has_liveness in of_use(chain(declared_searches(instance, options), enabling), instance.spec, options):

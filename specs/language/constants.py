@@ -6,7 +6,7 @@ arithmetic with bounds. Anywhere else they have no value, and using them is an e
 There is one exception. In declarations, a bound is true, and equal to no number, like any Python object. So
 `size or 2` is `size`. Such an answer is kept as a `Premise`, and values for which it is wrong are refused. A helper
 that compares its argument with a bound, as in `size == NODES`, asks which bound it has got, and needs no premise.
-A bound is a key of a set or a dict only in the forms that `lookups` knows.
+A bound is a key of a set or a dict only in the forms that `lookups` knows, and it can't become text.
 """
 
 import os
@@ -47,8 +47,8 @@ class Premise(NamedTuple):
         if has_values and self.left.value(values) == evaluate(self.right, values):
             file, line = self.place
             raise SpecError(
-                f"{file}:{line}: this line takes {self.left} to differ from {self.right}, but both are "
-                f"{self.left.value(values)}. {self.left} has no value here: {TEST_IN_A_FUNCTION}"
+                f"{file}:{line}: this line takes {self.left!r} to differ from {self.right!r}, but both are "
+                f"{self.left.value(values)}. {self.left!r} has no value here: {TEST_IN_A_FUNCTION}"
             )
 
 
@@ -65,8 +65,17 @@ class Expression:
         return self.text
 
     def _has_no_value(self, _other: object = None) -> bool:
-        message = f"{self.text} has no value here: {CALL_AN_INSTANCE}"
-        raise SpecError(message)
+        if is_called_with_state():
+            raise SpecError(f"{self.text} has no value here: {CALL_AN_INSTANCE}")
+        file, line = place_of_declaration()
+        raise SpecError(f"{file}:{line}: {self.text} has no value here: {TEST_IN_A_FUNCTION}")
+
+    def __str__(self) -> str:
+        """A declaration would take the name for the value, as in `table.get(str(NODES))`."""
+        if is_called_by_declaration():
+            file, line = place_of_declaration()
+            raise SpecError(f"{file}:{line}: {self.text} becomes text, but has no value here: {TEST_IN_A_FUNCTION}")
+        return self.text
 
     __lt__ = _has_no_value
     __le__ = _has_no_value
@@ -79,9 +88,8 @@ class Expression:
                 self._assume_absent(compared_values(calling_frame()))
             except UnknownLookup:
                 file, line = place_of_declaration()
-                raise SpecError(
-                    f"{file}:{line}: {self} is a key of a set or a dict, but has no value here: {TEST_IN_A_FUNCTION}"
-                ) from None
+                problem = f"{self.text} is a key of a set or a dict, but has no value here"
+                raise SpecError(f"{file}:{line}: {problem}: {TEST_IN_A_FUNCTION}") from None
         return object.__hash__(self)
 
     def _assume_absent(self, keys: list[object]) -> None:
@@ -121,7 +129,7 @@ class Expression:
         if isinstance(other, Expression):
             bounds = (*bounds, *other.bounds)
         return Expression(
-            f"({self} {symbol} {other})", lambda values: apply(self.value(values), evaluate(other, values)), bounds
+            f"({self!r} {symbol} {other!r})", lambda values: apply(self.value(values), evaluate(other, values)), bounds
         )
 
     def __add__(self, other: Operand) -> Expression:

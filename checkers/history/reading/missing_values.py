@@ -1,6 +1,7 @@
 """Notices that the values of a history are not where its model expects them, so that any verdict would be arbitrary.
 
 - No write has a value, or no read has a result. The data may be in a field of another name.
+- The history is violated, and only the events without a value have such a field.
 - Reads return lists or objects where single values were written, or the reverse, as when dequeues return batches.
 - Nothing is written, and the reads of what counts as a register return 0 or an empty list.
 
@@ -40,7 +41,23 @@ def missing_values(history: History, model: str | OwnModel, *, is_violated: bool
     for function in functions:
         if (is_violated or function in (*WRITES, *READ_FUNCTIONS)) and (reason := _missing_in(history, function)):
             return reason
-    return _other_forms(history, model) if is_violated and isinstance(model, str) else ""
+    if not is_violated:
+        return ""
+    reasons = (_moved_in_some(history, function) for function in functions)
+    return next(filter(None, reasons), "") or (_other_forms(history, model) if isinstance(model, str) else "")
+
+
+def _moved_in_some(history: History, function: str) -> str:
+    """Whether a field is only in those events that have no value, so that it may take the value's place."""
+    is_wanted = events_of(history, function)
+    if function in READ_FUNCTIONS:
+        is_wanted &= history.type == EventType.OK
+    has_value = np.zeros(len(is_wanted), np.bool_)
+    has_value[history.event[history.value != NIL]] = True
+    only_new = function not in WRITES
+    without, beside = (_other_fields(history, is_wanted & one, only_new=only_new) for one in (~has_value, has_value))
+    names = [name for name in without if name not in beside]
+    return f"some {function} has no value. {_advice(names)}" if names else ""
 
 
 def _missing_in(history: History, function: str) -> str:
@@ -96,9 +113,12 @@ def _other_fields(history: History, is_wanted: Bools, *, only_new: bool) -> list
 
 
 def _describe(function: str, names: list[str]) -> str:
+    return f"no {function} has a value. {_advice(names)}"
+
+
+def _advice(names: list[str]) -> str:
     where = " or ".join(map(shorten_value, names))
-    advice = f'If the data is in {where}, rename that field to "value"' if names else 'Record it in the field "value"'
-    return f"no {function} has a value. {advice}"
+    return f'If the data is in {where}, rename that field to "value"' if names else 'Record it in the field "value"'
 
 
 def _other_forms(history: History, model: str) -> str:

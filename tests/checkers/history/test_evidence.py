@@ -434,3 +434,13 @@ def test_a_spec_of_your_own_needs_a_guard_or_a_field():
         [{"action": "post"}, {"action": "collect"}],
     ]
     assert [check_trace(trace, spec).verdict for trace in traces] == ["unknown", "holds", "holds"]
+
+
+def test_a_read_whose_value_is_in_another_field_is_not_accused():
+    first = [*put(1), *got(1), *put(2)]
+    invoke, result = got(2)
+    assert check_history([*first, invoke, result]).verdict == "holds"
+    assert check_history([*first, invoke, result | {"value": None}]).verdict == "violated"
+    assert check_history([*first, invoke, result | {"value": None, "val": 2}]).verdict == "unknown"
+    noted = [event | {"val": index} for index, event in enumerate((*first, invoke, result | {"value": None}))]
+    assert check_history(noted).verdict == "violated"

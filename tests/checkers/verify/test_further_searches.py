@@ -16,6 +16,7 @@ SAFETY = SearchOptions(liveness=False)
 NEEDS_TIME = "expiry_by_commit_time"
 
 SIZE = bound("size", 1, low=1, high=4, doc="the largest count")
+JUMPS = bound("jumps", 0, low=0, high=1, doc="whether the count can jump")
 RESETS = bound("resets", 0, low=0, high=1, doc="whether the count can be reset")
 OVERFLOW = ablation("overflow", "It counts on at 3.", Expect("is_within_size", 4, {"size": 3}))
 
@@ -72,6 +73,32 @@ ONE_SEARCH = SearchOptions(further_searches=False)
 )
 def test_only_a_bound_that_is_set_or_an_option_leaves_out_a_declared_search(spec, arguments, verdict):
     assert logproof.explore(spec, **arguments).verdict.verdict == verdict
+
+
+@action()
+def jump(s):
+    if JUMPS == 0 or s.count != 0:
+        return False
+    s.count = SIZE + 1
+    return True
+
+
+@action()
+def step_back(s):
+    if RESETS == 0 or s.count == 0:
+        return False
+    s.count = -1 if s.count > SIZE else 0
+    return True
+
+
+def is_not_negative(s):
+    return s.count >= 0
+
+
+def test_a_mistake_of_two_actions_that_the_defaults_never_enable_is_found():
+    limits = (jump, JUMPS), (step_back, RESETS)
+    spec = replace(COUNTER, actions=(increase, jump, step_back), invariants=(is_not_negative,), vacuous_if_zero=limits)
+    assert [logproof.explore(spec, **given).verdict.verdict for given in ({}, {"jumps": 0})] == ["violated", "holds"]
 
 
 def test_an_action_that_no_search_takes_is_named():

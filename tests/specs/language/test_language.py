@@ -108,7 +108,7 @@ def test_arithmetic_over_bounds_prints_as_it_is_written() -> None:
 
 @pytest.mark.parametrize("use", [range, lambda size: size > 1, lambda size: size + 1 > 1, lambda size: 1 < size])
 def test_a_bound_has_no_value_outside_an_instance(use: Any) -> None:
-    with pytest.raises(SpecError, match="has no value here: call the function of an instance"):
+    with pytest.raises(SpecError, match="has no value here: test it inside an action"):
         use(SIZE)
 
 

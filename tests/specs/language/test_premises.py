@@ -117,6 +117,17 @@ def test_any_other_use_of_a_bound_as_a_key_is_refused(use, tmp_path):
         spec_with(use, tmp_path)
 
 
+@pytest.mark.parametrize("use", ["str(A)", "f'{A}'", "'%s' % (A + 1)", "'{}'.format(A)", "other.same(str)(A)"])
+def test_a_bound_cannot_become_text(use, tmp_path):
+    with pytest.raises(SpecError, match=r"top.py:11: .* becomes text, but has no value here"):
+        spec_with(f"{{'3': 1}}.get({use})", tmp_path)
+
+
+def test_an_order_of_bounds_is_refused_with_its_place(tmp_path):
+    with pytest.raises(SpecError, match=r"top.py:11: a has no value here: test it inside an action"):
+        spec_with("max(A, 2)", tmp_path)
+
+
 def test_a_cached_helper_may_take_a_bound(tmp_path):
     assert at(spec_with("other.same(A)", tmp_path), a=4).bounds == {"a": 4, "b": 4}
 
