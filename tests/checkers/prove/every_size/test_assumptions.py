@@ -89,7 +89,8 @@ def reader(*actions, initial=create, state=Read, part=OF_LOG, **changes):
 
 @pytest.fixture
 def prove(monkeypatch):
-    """Proves a theorem as `logproof prove` does, with the proof of its part."""
+    """Proves a theorem as `logproof prove` does, with the proof of its part. No claims of these two are stored."""
+    monkeypatch.setattr("logproof.checkers.prove.included.weakened_claims", lambda *_, **__: [])
 
     def run(theorem, of_part=OF_LOG):
         by_name = {"log": of_part, "whole": theorem}
