@@ -25,6 +25,7 @@ from logproof.systems.audit.repository.paths import RENDERED, RENDERED_BYTES_MAX
 from logproof.systems.audit.settings.setups import HARMS
 from logproof.systems.kafka_client.command_config import connection_settings
 lazy from logproof.checkers.host.files.decompress import peek, read_chunks
+lazy from logproof.checkers.host.files.properties import read_text
 lazy from logproof.reports.paragraphs import text_width
 lazy from logproof.systems.audit.repository.declarations import STANDARD_INPUT
 lazy from logproof.systems.audit.repository.join import join, with_any_topic, with_only
@@ -39,7 +40,6 @@ lazy from logproof.systems.audit.settings.cluster import ClusterFacts
 lazy from logproof.systems.audit.settings.cluster_facts import read_cluster
 lazy from logproof.systems.audit.settings.described_topics import BYTES_MAX, read_described
 lazy from logproof.systems.kafka_client.library import Endpoint
-lazy from logproof.systems.kafka_client.properties import read_text
 
 TRANSACTION_MAX_TIMEOUT_MS = 900_000
 DETECTION_BYTES = 1 << 16

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from pathlib import Path
 
-lazy from logproof.systems.kafka_client.properties import Properties, read_properties
+lazy from logproof.checkers.host.files.properties import Properties, read_properties
 lazy from logproof.systems.kafka_client.security import has_security, security_settings
 
 

@@ -9,9 +9,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.kafka_client.key_stores import Store, read_pem, read_store
-from logproof.systems.kafka_client.properties import Properties, Property
 
 PROTOCOL: Final = "security.protocol"
 CHOICES: Final[Mapping[str, tuple[str, ...]]] = {

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.files.properties import parse_properties
 from logproof.model.log.disk.checkpoints import (
     CLEANER,
     LOG_START,
@@ -17,7 +18,6 @@ from logproof.model.log.disk.checkpoints import (
 )
 from logproof.model.log.disk.file_names import TopicPartition
 from logproof.systems.audit.disks.findings import DiskFinding, Findings
-from logproof.systems.kafka_client.properties import parse_properties
 
 HIGH_WATERMARK: Final = "replication-offset-checkpoint"
 CHECKPOINTS: Final = (HIGH_WATERMARK, RECOVERY_POINT, LOG_START, CLEANER)

@@ -12,6 +12,7 @@ from pathlib import Path
 from shlex import quote
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property, below, parse_properties, read_text
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.audit.repository.containers import NO_SETTINGS_PATH, Container
 from logproof.systems.audit.repository.declarations import (
@@ -25,7 +26,6 @@ from logproof.systems.audit.repository.declarations import (
     text_in,
 )
 from logproof.systems.audit.settings.cluster import REPLICAS
-from logproof.systems.kafka_client.properties import Properties, Property, below, parse_properties, read_text
 
 SERVICE: Final = re.compile(r"services\.(.+?)\.(?:image|build|extends|environment)\b.*")
 FOR_DEVELOPMENT: Final = re.compile(r"(?<![a-z])(dev|development|local|e2e|tests?|examples?|demos?|ci)(?![a-z])")

@@ -7,6 +7,7 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property
 from logproof.systems.audit.repository.declarations import (
     BROKER_DEFAULTS,
     OFFSETS_REPLICAS,
@@ -14,7 +15,6 @@ from logproof.systems.audit.repository.declarations import (
     TRANSACTIONS_REPLICAS,
     from_environment,
 )
-from logproof.systems.kafka_client.properties import Properties, Property
 
 IMAGE: Final = re.compile(r"(.*/)?(kafka|kafka-native|cp-kafka|cp-enterprise-kafka|cp-server|confluent-local)([:@].*)?")
 BROKER_VARIABLE: Final = re.compile(r"KAFKA_(CFG_)?((NODE|BROKER)_ID|PROCESS_ROLES|(ADVERTISED_)?LISTENERS)")

@@ -10,10 +10,10 @@ from pathlib import Path
 from shlex import quote
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property, parse_properties, split_place
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.audit.settings.clients import ACKS, IDEMPOTENCE, LIBRARIES
 from logproof.systems.audit.settings.cluster import MIN_ISR, UNCLEAN
-from logproof.systems.kafka_client.properties import Properties, Property, parse_properties, split_place
 
 DEFAULT_REPLICAS: Final = "default.replication.factor"
 OFFSETS_REPLICAS: Final = "offsets.topic.replication.factor"

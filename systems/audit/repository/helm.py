@@ -10,6 +10,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.files.properties import (
+    Properties,
+    Property,
+    below,
+    read_text,
+)
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.audit.repository.declarations import (
     AUTO_CREATE,
@@ -28,12 +34,6 @@ from logproof.systems.audit.repository.declarations import (
     text_in,
 )
 from logproof.systems.audit.settings.cluster import REPLICAS
-from logproof.systems.kafka_client.properties import (
-    Properties,
-    Property,
-    below,
-    read_text,
-)
 
 OLD_KEYS: Final = {
     "defaultReplicationFactor": DEFAULT_REPLICAS,

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from logproof.checkers.host.files.properties import Property, split_place
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined, Scope
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
@@ -23,7 +24,6 @@ from logproof.systems.audit.repository.declarations import (
 )
 from logproof.systems.audit.repository.rendering import compose_advice, terraform_advice
 from logproof.systems.audit.settings.cluster import MIN_ISR, REPLICAS, UNCLEAN, ClusterFacts, Placement, TopicFacts
-from logproof.systems.kafka_client.properties import Property, split_place
 
 SHOWN_LENGTH_MAX = 60
 """How many characters of an unresolved value a message quotes."""

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path, PurePosixPath
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property, below, split_place
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.audit.repository.containers import EXPORT, IMAGE, NO_SETTINGS_PATH, OVERRIDE, TOOL, Container
 from logproof.systems.audit.repository.declarations import (
@@ -24,7 +25,6 @@ from logproof.systems.audit.repository.declarations import (
     text_in,
 )
 from logproof.systems.audit.repository.mentions import TOPIC_SETTING
-from logproof.systems.kafka_client.properties import Properties, Property, below, split_place
 
 POD_PREFIXES: Final = {"StatefulSet": "spec.template.spec.", "Deployment": "spec.template.spec.", "Pod": "spec."}
 SETTINGS_FILE: Final = re.compile(r"(server|kafka|broker|controller)[\w.-]*\.properties")

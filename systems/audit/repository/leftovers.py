@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from logproof.checkers.host.files.properties import Properties
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.audit.repository import mentions
 from logproof.systems.audit.repository.declarations import UnreadDeployment, unread_place
 from logproof.systems.audit.repository.kubernetes import place_of
 from logproof.systems.audit.repository.rendering import chart_of, helm_advice
-from logproof.systems.kafka_client.properties import Properties
 
 
 @dataclass(slots=True)

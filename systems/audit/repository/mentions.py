@@ -4,8 +4,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property
 from logproof.systems.audit.repository.declarations import text_in
-from logproof.systems.kafka_client.properties import Properties, Property
 
 REPLICATION_SETTING: Final = re.compile(r"(?i)min[._-]?in[._-]?sync[._-]?replicas|unclean[._-]?leader")
 REPLICATION_FACTOR: Final = re.compile(r"(?i)replication[._-]?factor")

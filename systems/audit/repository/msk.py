@@ -6,9 +6,9 @@ Source: the default configuration in the manual of Amazon MSK, and its page on E
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from logproof.checkers.host.files.properties import Properties, Property
 from logproof.systems.audit.repository.declarations import AUTO_CREATE, DEFAULT_REPLICAS, DeclaredCluster
 from logproof.systems.audit.settings.cluster import MIN_ISR, UNCLEAN
-from logproof.systems.kafka_client.properties import Properties, Property
 
 CLUSTER: Final = "aws_msk_cluster"
 CONFIGURATION: Final = "aws_msk_configuration"

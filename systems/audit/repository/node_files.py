@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from logproof.checkers.host.files.properties import Properties
 from logproof.systems.audit.repository.declarations import BROKER_DEFAULTS, DeclaredCluster, is_broker, text_in
-from logproof.systems.kafka_client.properties import Properties
 
 
 def clusters_of_nodes(files: Mapping[Path, Properties]) -> Iterator[DeclaredCluster]:

@@ -8,8 +8,8 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.files.properties import read_text
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.kafka_client.properties import read_text
 
 TABLES: Final = {"logproof.toml": ("audit",), "pyproject.toml": ("tool", "logproof", "audit")}
 KEYS: Final = ("exclude", "client")

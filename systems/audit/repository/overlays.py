@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property, below, read_text, split_place
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.repository.compose import BROKER_CONFIG_PATH
@@ -25,7 +26,6 @@ from logproof.systems.audit.repository.mentions import REPLICATION_SETTING
 from logproof.systems.audit.repository.rendering import compose_advice, helm_advice, kustomize_advice
 from logproof.systems.audit.settings.cluster import MIN_ISR
 from logproof.systems.audit.settings.yaml_files import parse_yaml
-from logproof.systems.kafka_client.properties import Properties, Property, below, read_text, split_place
 
 PATCH_LISTS: Final = (
     "patches",

@@ -8,10 +8,10 @@ from pathlib import Path
 from shlex import quote
 from typing import Final
 
+from logproof.checkers.host.files.properties import read_text
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.repository.declarations import items_of, text_in
 from logproof.systems.audit.settings.yaml_files import parse_yaml
-from logproof.systems.kafka_client.properties import read_text
 
 KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 

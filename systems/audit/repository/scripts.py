@@ -4,9 +4,9 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from logproof.checkers.host.files.properties import Property
 from logproof.systems.audit.repository.declarations import DeclaredTopic
 from logproof.systems.audit.settings.cluster import REPLICAS
-from logproof.systems.kafka_client.properties import Property
 
 COMMAND: Final = re.compile(r"kafka-topics(?:\\\n|\n(?=[ \t]*--)|[^\n;&|])*")
 OPTION: Final = re.compile(r"--(topic|replication-factor|replica-assignment|config)[ =,]+([^\s\]]*[^\s,\]])")

@@ -13,6 +13,7 @@ from pathlib import Path
 from shlex import quote
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, parse_properties, read_text
 from logproof.checkers.results.scope import Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.repository import mentions
@@ -51,7 +52,6 @@ from logproof.systems.audit.settings.client_versions import (
 )
 from logproof.systems.audit.settings.clients import LIBRARIES, Client, client_of
 from logproof.systems.audit.settings.profiles import APPLICATION, files_of, profile_of
-from logproof.systems.kafka_client.properties import Properties, parse_properties, read_text
 lazy from logproof.systems.audit.repository.terraform import Module
 
 YAML: Final = (".yml", ".yaml")

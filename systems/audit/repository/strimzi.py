@@ -7,6 +7,7 @@ Left out: node pools in another file than their cluster, whose size is then unkn
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, below
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.audit.repository.declarations import (
     Declaration,
@@ -17,7 +18,6 @@ from logproof.systems.audit.repository.declarations import (
     text_in,
 )
 from logproof.systems.audit.settings.cluster import REPLICAS
-from logproof.systems.kafka_client.properties import Properties, below
 
 CLUSTER_LABEL: Final = "metadata.labels.strimzi.io/cluster"
 

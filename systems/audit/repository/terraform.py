@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 import hcl2
 from lark import LarkError, Token, Tree
 
+from logproof.checkers.host.files.properties import Property, parse_properties, read_text
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.repository import mentions, msk
 from logproof.systems.audit.repository.declarations import (
@@ -26,7 +27,6 @@ from logproof.systems.audit.repository.declarations import (
 from logproof.systems.audit.repository.rendering import terraform_advice
 from logproof.systems.audit.repository.terraform_resources import RESOURCES, is_unread_resource
 from logproof.systems.audit.settings.cluster import MIN_ISR, REPLICAS, UNCLEAN
-from logproof.systems.kafka_client.properties import Property, parse_properties, read_text
 
 KAFKA_MODULE: Final = re.compile(r"[^.].*(kafka|msk|redpanda).*")
 """The source of a module from elsewhere that may create brokers or topics."""

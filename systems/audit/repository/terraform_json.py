@@ -10,6 +10,7 @@ from pathlib import Path
 from shlex import quote
 from typing import Any, Final
 
+from logproof.checkers.host.files.properties import Property, parse_properties
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.repository import msk
 from logproof.systems.audit.repository.declarations import Declaration, DeclaredTopic, UnreadDeployment
@@ -18,7 +19,6 @@ from logproof.systems.audit.repository.mentions import BROKER_CHART, KAFKA_MENTI
 from logproof.systems.audit.repository.paths import TERRAFORM_JSON
 from logproof.systems.audit.repository.terraform_resources import MANAGED, RESOURCES, is_unread_resource
 from logproof.systems.audit.settings.cluster import MIN_ISR, REPLICAS, UNCLEAN
-from logproof.systems.kafka_client.properties import Property, parse_properties
 
 UNKNOWN: Final = "(known after apply)"
 PLAN_NAME: Final = re.compile(r"(?i)(?:.*[._-])?(?:tf)?plan(?:[._-].*)?\.json")

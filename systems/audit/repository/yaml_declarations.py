@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.repository import mentions
 from logproof.systems.audit.repository.compose import read_compose
@@ -22,7 +23,6 @@ from logproof.systems.audit.repository.rendering import chart_of, helm_advice
 from logproof.systems.audit.repository.scripts import read_script
 from logproof.systems.audit.repository.strimzi import read_strimzi
 from logproof.systems.audit.settings.yaml_files import parse_yaml
-from logproof.systems.kafka_client.properties import Properties, Property
 
 TEMPLATE_LINE: Final = re.compile(r"(?m)^[ \t]*\{[{%].*[}%]\}[ \t]*$")
 EXPRESSION: Final = re.compile(r"\{\{(.{0,300}?)\}\}")

@@ -5,6 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 from shlex import quote
 
+from logproof.checkers.host.files.properties import read_properties
 from logproof.checkers.results.scope import Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.settings.client_versions import library_beside
@@ -14,7 +15,6 @@ from logproof.systems.audit.settings.frameworks import Settings, read_framework
 from logproof.systems.audit.settings.logged_clients import read_logged
 from logproof.systems.audit.settings.prefixes import PROGRAMS, Program
 from logproof.systems.audit.settings.profiles import files_of
-from logproof.systems.kafka_client.properties import read_properties
 
 RETRIES_MAX = 2**31 - 1
 

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.files.properties import read_text
 from logproof.systems.audit.settings.file_kinds import QUARKUS
 from logproof.systems.audit.settings.prefixes import CLOUD_STREAM
-from logproof.systems.kafka_client.properties import read_text
 
 MANIFESTS: Final = (
     "pom.xml", "build.gradle", "build.gradle.kts", "go.mod", "requirements.txt", "pyproject.toml", "Pipfile",

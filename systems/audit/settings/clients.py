@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, Literal
 
+from logproof.checkers.host.files.properties import Properties, Property
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.settings.setups import Acks, Producer
-from logproof.systems.kafka_client.properties import Properties, Property
 
 ACKS = "acks"
 IDEMPOTENCE = "enable.idempotence"

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from logproof.systems.kafka_client.properties import Properties
+from logproof.checkers.host.files.properties import Properties
 
 ELR_FEATURE: Final = "eligible.leader.replicas.version"
 REPLICAS: Final = "replication.factor"

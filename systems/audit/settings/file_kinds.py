@@ -5,9 +5,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
+from logproof.checkers.host.files.properties import LIBRDKAFKA_SETTING, Properties, parse_properties, read_text
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.settings.prefixes import CLOUD_STREAM, PROGRAMS
-from logproof.systems.kafka_client.properties import LIBRDKAFKA_SETTING, Properties, parse_properties, read_text
 lazy from logproof.systems.audit.settings.yaml_files import parse_yaml
 
 SPRING = "Spring Boot"

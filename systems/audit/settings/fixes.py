@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from logproof.checkers.host.files.properties import split_place
 from logproof.checkers.results.printable import printable
 from logproof.systems.audit.settings.audit import Assessment, Section, SettingsAudit
 from logproof.systems.audit.settings.clients import IDEMPOTENCE, IN_FLIGHT, IN_FLIGHT_MAX, LIBRARIES, RETRIES, Client
 from logproof.systems.audit.settings.cluster import MIN_ISR, REPLICAS, TopicFacts
 from logproof.systems.audit.settings.risks import remedies_for
-from logproof.systems.kafka_client.properties import split_place
 
 OWNERS: Final = ("producer", "topic", "cluster")
 MORE_BROKERS: Final = "a cluster of at least 3 brokers"

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logproof.checkers.host.files.properties import Properties, Property, below
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.audit.settings.clients import (
     ACKS,
@@ -29,7 +30,6 @@ from logproof.systems.audit.settings.prefixes import (
 )
 from logproof.systems.audit.settings.profiles import quarkus_profiles, resolve, spring_profiles
 from logproof.systems.audit.settings.quarkus_channels import outgoing_channels
-from logproof.systems.kafka_client.properties import Properties, Property, below
 
 CHANNEL: Final = re.compile(r"mp\.messaging\.(?P<direction>outgoing|incoming)\.(?P<rest>.+)")
 CONNECTOR: Final = "smallrye-kafka"

@@ -11,10 +11,10 @@ from shlex import quote
 from typing import Final
 
 from logproof.checkers.host.files.decompress import numbered_lines, read_chunks
+from logproof.checkers.host.files.properties import Property
 from logproof.checkers.results.scope import Examined, NotExamined, Scope
 from logproof.systems.audit.settings.client_versions import java_library
 from logproof.systems.audit.settings.clients import ACKS, AUDITED, IDEMPOTENCE, IN_FLIGHT, RETRIES, Client, client_of
-from logproof.systems.kafka_client.properties import Property
 
 HEADING: Final = re.compile(r"\b(\w+)Config values:")
 SETTING: Final = re.compile(r"(?<![\w.])([a-z][a-z.]+) = ([^\s\"]*)")

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
+from logproof.checkers.host.files.properties import Properties, Property, below
 from logproof.systems.audit.settings.clients import ACKS, AUDITED, IDEMPOTENCE, IN_FLIGHT, RETRIES, TRANSACTIONAL_ID
-from logproof.systems.kafka_client.properties import Properties, Property, below
 
 CLOUD_STREAM = "Spring Cloud Stream"
 MIRROR_MAKER = "MirrorMaker 2"

@@ -11,8 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logproof.checkers.host.files.properties import Properties, Property
 from logproof.systems.audit.settings.file_kinds import read_documents
-from logproof.systems.kafka_client.properties import Properties, Property
 
 APPLICATION: Final = re.compile(r"application(?:-([\w.-]+?))?\.(ya?ml|properties)")
 CONDITIONS: Final = ("spring.config.activate.onprofile", "spring.profiles", "spring.config.activate.oncloudplatform")

@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 from typing import Final
 
-from logproof.systems.kafka_client.properties import read_text
+from logproof.checkers.host.files.properties import read_text
 
 ANNOTATION: Final = re.compile(r"@(Outgoing|Incoming|Channel)\(([^)]*)\)(?=([^;]{0,200}))")
 

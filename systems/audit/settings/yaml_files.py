@@ -9,8 +9,8 @@ from typing import Final
 
 import yaml
 
+from logproof.checkers.host.files.properties import Properties, Property
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.kafka_client.properties import Properties, Property
 
 NODES_MAX: Final = 100_000
 """Aliases can make a small file stand for any number of nodes."""

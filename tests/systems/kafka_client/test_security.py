@@ -5,9 +5,9 @@
 
 import pytest
 
+from logproof.checkers.host.files.properties import parse_properties
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.kafka_client.library import Endpoint, admin_client
-from logproof.systems.kafka_client.properties import parse_properties
 from logproof.systems.kafka_client.security import security_settings
 
 JAAS = "security.protocol=sasl_plaintext\nsasl.jaas.config=org.apache.kafka.common.security."

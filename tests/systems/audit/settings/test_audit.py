@@ -4,13 +4,13 @@ from dataclasses import replace
 
 import pytest
 
+from logproof.checkers.host.files.properties import parse_properties
 from logproof.specs.catalogue.findings import FINDINGS
 from logproof.systems.audit.settings.audit import audit_settings
 from logproof.systems.audit.settings.clients import client_of
 from logproof.systems.audit.settings.cluster import ELR_FEATURE, ClusterFacts, Placement, TopicFacts
 from logproof.systems.audit.settings.exposure import CLIENT_FEATURES, CONDITIONS, findings_for
 from logproof.systems.audit.settings.report import as_json, as_page, lines_of
-from logproof.systems.kafka_client.properties import parse_properties
 
 JAVA = client_of("java", "java", {})
 FEATURES = {ELR_FEATURE: 1, "transaction.version": 2}

@@ -10,11 +10,11 @@ import aiokafka
 import confluent_kafka
 import pytest
 
+from logproof.checkers.host.files.properties import parse_properties
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.settings.client_files import read_clients
 from logproof.systems.audit.settings.clients import client_of
 from logproof.systems.audit.settings.setups import Producer
-from logproof.systems.kafka_client.properties import parse_properties
 from logproof.systems.kafka_install import VERSION, installed_jars, java
 
 CHOICES = {

@@ -5,8 +5,8 @@ import subprocess
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
+from logproof.checkers.host.files.properties import parse_properties, read_text
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.kafka_client.properties import parse_properties, read_text
 from logproof.systems.kafka_install import java
 
 LOAD = """
