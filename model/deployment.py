@@ -76,6 +76,10 @@ class System:
     """The transactional ids of the producers whose calls a test makes."""
     kafka_rules: tuple[str, ...] = ()
     """The rules of Apache Kafka that replace corrected ones, by their switches. A simulation turns these on."""
+    producer_of_transactions: ProducerSettings | None = None
+    """The settings of the processors' producers, or of the transactional producers. None: the usual ones."""
+    consumer_of_processors: ConsumerSettings | None = None
+    """None: the usual settings."""
 
     @property
     def first_processor(self) -> int:
@@ -147,8 +151,11 @@ class Deployment:
         for number, name in enumerate(self.system.transactional_producers, first):
             if settings is None or self.processors:
                 raise ValueError("transactional producers need a cluster with transactions, and without processors")
-            self.transactional_senders.append(TransactionalSender(number, name, settings, self.applications))
-            self.clients[number] = self.transactional_senders[-1]
+            sender = TransactionalSender(
+                number, name, settings, self.applications, self.system.producer_of_transactions
+            )
+            self.transactional_senders.append(sender)
+            self.clients[number] = sender
 
     def state(self) -> DeploymentState:
         return DeploymentState(
@@ -195,7 +202,12 @@ class Deployment:
         if any(group.group_id == group_id for group in self.system.cluster.groups):
             raise ValueError(f"group {group_id!r} is that of the processors; other groups need other ids")
         supervisor = Supervisor(
-            settings, self.applications, observer.observe_transactions(), observer.observe_group(group_id)
+            settings,
+            self.applications,
+            observer.observe_transactions(),
+            observer.observe_group(group_id),
+            self.system.producer_of_transactions,
+            self.system.consumer_of_processors,
         )
         self.supervisor = supervisor
         names = self.system.processors

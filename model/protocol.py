@@ -13,12 +13,13 @@ Left out: API versions, throttling, fetch sessions, protocols to vote for.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from enum import IntEnum
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Self
 
 from msgspec import Struct
 
+from logproof.model.declarations.interface import interface
 from logproof.model.declarations.settings import between, setting
 
 PartitionId = int
@@ -150,8 +151,29 @@ NO_HINT: Final = Leader()
 # --------------------------------------------------------------------------------------------------------------- topics
 
 
+@interface(queries="chosen_fields")
+class KnowsItsArguments:
+    """A dataclass that can tell a value which its creator has chosen from an equal default."""
+
+    __slots__ = ("_arguments",)
+    _arguments: tuple[int, tuple[str, ...]]
+
+    def __new__(cls, *values: object, **named_values: object) -> Self:
+        new = super().__new__(cls)
+        object.__setattr__(new, "_arguments", (len(values), tuple(named_values)))
+        return new
+
+    def chosen_fields(self) -> set[str]:
+        """The fields that were passed. `replace` passes all of them, so in a copy only those without their default."""
+        declared = fields(self)  # type: ignore[arg-type]
+        count, names = self._arguments
+        passed = {one.name for one in declared[:count]} | set(names)
+        changed = {one.name for one in declared if getattr(self, one.name) != one.default}
+        return changed if len(passed) == len(declared) else passed | changed
+
+
 @dataclass(frozen=True, slots=True)
-class Topic:
+class Topic(KnowsItsArguments):
     """A topic as it is created, and its configuration. That is all but its name, its sizes and `replicas`."""
 
     name: str = "t"
@@ -315,6 +337,7 @@ class FetchRequest(Request, frozen=True):
     max_wait_ms: int
     rack_id: int | None = None
     is_read_committed: bool = False
+    min_bytes: int = 1
 
 
 class Fetched(Struct, frozen=True):

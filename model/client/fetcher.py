@@ -139,6 +139,8 @@ class ConsumerSettings:
     subscription: tuple[str, ...] | None = None
     """What the consumer reads as a member, if that is not all the topics of its group."""
     metadata_recovery_strategy: Literal["rebootstrap", "none"] = "rebootstrap"
+    fetch_min_bytes: int = setting(1, "fetch.min.bytes")
+    """A broker also holds a fetch back that finds fewer bytes than this."""
 
 
 class FetchState(Enum):
@@ -519,7 +521,9 @@ class Fetcher:
         if isinstance(queries[0], FetchPartition):
             settings = self.settings
             is_read_committed = settings.isolation_level == "read_committed"
-            return FetchRequest(queries, settings.fetch_max_wait_ms, settings.client_rack, is_read_committed)
+            return FetchRequest(
+                queries, settings.fetch_max_wait_ms, settings.client_rack, is_read_committed, settings.fetch_min_bytes
+            )
         if isinstance(queries[0], EpochQuery):
             return OffsetForLeaderEpochRequest(queries)
         return ListOffsetsRequest(queries)

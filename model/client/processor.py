@@ -23,6 +23,7 @@ from logproof.model.client.group_member import GroupMember, MemberObserver
 from logproof.model.client.network_client import LONG_AGO
 from logproof.model.client.producer import ProducerObserver
 from logproof.model.client.producer_batch import SendOutcome
+from logproof.model.client.settings import ProducerSettings
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
 from logproof.model.declarations.hooks import Hooks
 from logproof.model.declarations.interface import interface
@@ -77,6 +78,9 @@ class Supervisor:
     shared: Applications
     observer: ProcessorObserver
     group_observer: MemberObserver
+    producer_settings: ProducerSettings | None = None
+    consumer_settings: ConsumerSettings | None = None
+    """None: the processors have the usual ones."""
     active_clients: dict[str, int] = field(default_factory=dict)
     """The client that is meant to have each transactional id."""
     attempts: list[Attempt] = field(default_factory=list)
@@ -86,17 +90,18 @@ class Supervisor:
         """Note something for the history."""
         self.reported.append(ProcessorReport(len(self.shared.seen), now, client, what, item))
 
-    def consumer_settings(self, topics: tuple[str, ...]) -> ConsumerSettings:
-        """The configuration of a consumer that reads committed records."""
-        return ConsumerSettings(
-            auto_offset_reset="earliest",
-            request_timeout_ms=self.settings.request_timeout_ms,
-            retry_backoff_ms=self.settings.retry_backoff_ms,
-            metadata_max_age_ms=5 * self.settings.request_timeout_ms,
-            fetch_max_wait_ms=self.settings.request_timeout_ms,
-            topics=topics,
-            isolation_level="read_committed",
-        )
+
+def usual_consumer_settings(settings: TransactionSettings, topics: tuple[str, ...] = ()) -> ConsumerSettings:
+    """The configuration of a consumer that reads committed records."""
+    return ConsumerSettings(
+        auto_offset_reset="earliest",
+        request_timeout_ms=settings.request_timeout_ms,
+        retry_backoff_ms=settings.retry_backoff_ms,
+        metadata_max_age_ms=5 * settings.request_timeout_ms,
+        fetch_max_wait_ms=settings.request_timeout_ms,
+        topics=topics,
+        isolation_level="read_committed",
+    )
 
 
 class Reader(Consumer):
@@ -104,9 +109,8 @@ class Reader(Consumer):
 
     def __init__(self, number: int, supervisor: Supervisor) -> None:
         applications = Applications(supervisor.shared.brokers, supervisor.shared.effects, on_check=lambda _: None)
-        super().__init__(
-            number, supervisor.consumer_settings((supervisor.settings.output_topic.name,)), applications, group=None
-        )
+        settings = usual_consumer_settings(supervisor.settings, (supervisor.settings.output_topic.name,))
+        super().__init__(number, settings, applications, group=None)
         self.supervisor = supervisor
 
     def take_records(
@@ -133,11 +137,14 @@ class Processor(Consumer):
         `version` is that of the transaction protocol. If the cluster has only a lower one, the processor uses that.
         """
         group = Membership(supervisor.settings.group, supervisor.group_observer, member_ids)
-        super().__init__(number, supervisor.consumer_settings(()), supervisor.shared, group)
+        settings = supervisor.consumer_settings or usual_consumer_settings(supervisor.settings)
+        super().__init__(number, settings, supervisor.shared, group)
         self.transactional_id = transactional_id
         self.supervisor = supervisor
         self.transaction_settings = replace(supervisor.settings, version=min(version, supervisor.settings.version))
-        self.producer = TransactionalProducer(transactional_id, self.transaction_settings, self, ProducerObserver())
+        self.producer = TransactionalProducer(
+            transactional_id, self.transaction_settings, self, ProducerObserver(), supervisor.producer_settings
+        )
         self.attempt: Attempt | None = None
         self.stall_end = LONG_AGO
         if supervisor.active_clients.setdefault(transactional_id, number) != number:
@@ -217,7 +224,9 @@ class Processor(Consumer):
     def replace_producer(self) -> None:
         """Go on with a producer that has no id yet."""
         observer = self.producer.idempotent_producer.observer
-        self.producer = TransactionalProducer(self.transactional_id, self.transaction_settings, self, observer)
+        self.producer = TransactionalProducer(
+            self.transactional_id, self.transaction_settings, self, observer, self.supervisor.producer_settings
+        )
 
     def end(self, attempt: Attempt, now: int) -> None:
         """Go back to the committed offsets, unless the transaction is known to be committed."""

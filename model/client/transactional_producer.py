@@ -10,7 +10,7 @@ Source: org.apache.kafka.clients.producer.internals.TransactionManager; KIP-98, 
 Left out: more than one request in flight to a broker, so that no batch overtakes one that is being verified.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import partial
 from typing import Final
@@ -101,17 +101,42 @@ class TransactionalProducerState(Struct, frozen=True):
     id_and_epoch: tuple[int, int]
 
 
+def usual_producer_settings(settings: TransactionSettings) -> ProducerSettings:
+    """The settings of such a producer, unless the system has others."""
+    return ProducerSettings(
+        linger_ms=0,
+        request_timeout_ms=settings.request_timeout_ms,
+        delivery_timeout_ms=3 * settings.request_timeout_ms,
+        retry_backoff_ms=settings.retry_backoff_ms,
+        retry_backoff_max_ms=4 * settings.retry_backoff_ms,
+    )
+
+
 @interface(parts="idempotent_producer transaction", operations="begin abort work")
 class TransactionalProducer:
     """One producer. It sends through the client of its process, which calls `work` after every event."""
 
     def __init__(
-        self, transactional_id: str, settings: TransactionSettings, client: NetworkClient, observer: ProducerObserver
+        self,
+        transactional_id: str,
+        settings: TransactionSettings,
+        client: NetworkClient,
+        observer: ProducerObserver,
+        producer_settings: ProducerSettings | None = None,
     ) -> None:
         """The producer starts without an id. Its requests have the version of the settings."""
         self.transactional_id = transactional_id
         self.settings = settings
         self.client = client
+        self.producer_settings = replace(
+            producer_settings or usual_producer_settings(settings),
+            linger_ms=0,  # the application flushes after its sends
+            max_in_flight_requests=1,
+            is_transactional=True,
+            switches=ProducerSwitches(batches_given_up_leave_no_gap=settings.switches.expired_batch_keeps_epoch),
+        )
+        self.extra_ms = self.producer_settings.request_timeout_ms - client.timeout_ms
+        """How much longer its requests may take than those of the consumer in its process."""
         self.phase = Phase.STARTING
         self.id_and_epoch = NO_PRODUCER
         self.idempotent_producer = self.new_idempotent_producer(observer)
@@ -141,20 +166,8 @@ class TransactionalProducer:
 
     def new_idempotent_producer(self, observer: ProducerObserver) -> Producer:
         """The sender of the records of one epoch."""
-        timeout_ms = self.settings.request_timeout_ms
-        backoff_ms = self.settings.retry_backoff_ms
-        settings = ProducerSettings(
-            linger_ms=0,
-            max_in_flight_requests=1,
-            request_timeout_ms=timeout_ms,
-            delivery_timeout_ms=3 * timeout_ms,
-            retry_backoff_ms=backoff_ms,
-            retry_backoff_max_ms=4 * backoff_ms,
-            is_transactional=True,
-            switches=ProducerSwitches(batches_given_up_leave_no_gap=self.settings.switches.expired_batch_keeps_epoch),
-        )
         producer_id, epoch = self.id_and_epoch
-        producer = Producer(producer_id, settings)
+        producer = Producer(producer_id, self.producer_settings)
         producer.epoch = epoch
         producer.observer = observer
         observer.take_epoch(producer)
@@ -235,7 +248,7 @@ class TransactionalProducer:
             if isinstance(request, TxnOffsetCommitRequest):
                 lookup = FindCoordinatorRequest(request.group_id)
             exchange = Exchange(self.client.next_broker(), lookup, done)
-        self.awaited = self.client.send_request(exchange, now)
+        self.awaited = self.client.send_request(exchange, now, self.extra_ms)
         return NEVER
 
     def next_request(self) -> Request | None:
@@ -278,11 +291,14 @@ class TransactionalProducer:
             return NEVER
         self.unacknowledged -= sum(len(delivery.tickets) for delivery in producer.deliveries)
         producer.deliveries.clear()
+        timeout_ms = self.producer_settings.request_timeout_ms
         for number, broker, _, partition, batch in ready:
             request = TransactionalProduceRequest(
-                self.transactional_id, client.timeout_ms, partition, batch.data, version=self.settings.version
+                self.transactional_id, timeout_ms, partition, batch.data, version=self.settings.version
             )
-            client.send_request(Exchange(broker, request, partial(self.take_result, producer, number)), now)
+            client.send_request(
+                Exchange(broker, request, partial(self.take_result, producer, number)), now, self.extra_ms
+            )
         if self.unacknowledged:
             return producer.next_poll_ms(now)
         self.enter(Phase.ENDING if self.transaction.offsets is None else Phase.STAGING)
@@ -316,12 +332,12 @@ class TransactionalProducer:
         self.awaited = None
         if response is None or response.error in OTHER_COORDINATOR:
             self.coordinators.pop(kind, None)
-            self.retry_ms = now + self.settings.retry_backoff_ms
+            self.retry_ms = now + self.producer_settings.retry_backoff_ms
             self.is_in_doubt = True
         elif isinstance(response, FindCoordinatorResponse):
             self.coordinators[kind] = response.node_id
         elif response.error is Error.CONCURRENT_TRANSACTIONS:
-            self.retry_ms = now + self.settings.retry_backoff_ms
+            self.retry_ms = now + self.producer_settings.retry_backoff_ms
         elif response.error is Error.INVALID_PRODUCER_ID_MAPPING:
             self.take_refusal(response.error)
         # What is no TransactionResponse comes from the group's coordinator, and is about the staged offsets.

@@ -5,11 +5,12 @@ key of a record is the number of its call, and its value is the message that the
 sign. So no record of another producer has the same value.
 
 Source: KafkaProducer and TransactionManager of Apache Kafka.
-Left out: max.block.ms, so a call waits for ever; an abort that drops the records which have not been sent yet.
+Left out: an abort that drops the records which have not been sent yet; more than one request in flight to a broker.
+A call never times out here: the test stops waiting for it after max.block.ms.
 """
 
 from collections import deque
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
@@ -68,14 +69,33 @@ class HandTransaction:
     """None unless a commit or an abort has succeeded."""
 
 
+def usual_sender_settings(settings: TransactionSettings) -> ProducerSettings:
+    """The settings of such a producer, unless the system has others."""
+    return ProducerSettings(
+        linger_ms=0,
+        request_timeout_ms=settings.request_timeout_ms,
+        delivery_timeout_ms=10 * settings.request_timeout_ms,
+        retry_backoff_ms=settings.retry_backoff_ms,
+        retry_backoff_max_ms=settings.retry_backoff_ms,
+        metadata_max_age_ms=settings.request_timeout_ms,
+    )
+
+
 @interface(parts="transactional_id transactions results has_restarted")
 class TransactionalSender(NetworkClient):
     """An application whose producer has a transactional id. Each call has a number, and gets an entry in `results`."""
 
-    def __init__(self, number: int, transactional_id: str, settings: TransactionSettings, shared: Applications) -> None:
-        super().__init__(
-            number, shared.brokers, shared.effects, settings.request_timeout_ms, settings.request_timeout_ms
-        )
+    def __init__(
+        self,
+        number: int,
+        transactional_id: str,
+        settings: TransactionSettings,
+        shared: Applications,
+        producer_settings: ProducerSettings | None = None,
+    ) -> None:
+        own = producer_settings or usual_sender_settings(settings)
+        super().__init__(number, shared.brokers, shared.effects, own.request_timeout_ms, own.metadata_max_age_ms)
+        self.producer_settings = replace(own, max_in_flight_requests=1, is_transactional=True)
         self.transactional_id = transactional_id
         self.settings = settings
         self.shared = shared
@@ -105,17 +125,8 @@ class TransactionalSender(NetworkClient):
 
     def take_epoch(self, producer_id: int, epoch: int) -> None:
         """Sequence numbers start over with each epoch."""
-        settings = ProducerSettings(
-            linger_ms=0,
-            max_in_flight_requests=1,
-            request_timeout_ms=self.timeout_ms,
-            delivery_timeout_ms=10 * self.timeout_ms,
-            retry_backoff_ms=self.settings.retry_backoff_ms,
-            retry_backoff_max_ms=self.settings.retry_backoff_ms,
-            is_transactional=True,
-        )
         self.id_and_epoch = producer_id, epoch
-        self.producer = Producer(producer_id, settings)
+        self.producer = Producer(producer_id, self.producer_settings)
         self.producer.epoch = epoch
         self.needs_epoch = False
 
@@ -212,6 +223,7 @@ class TransactionalSender(NetworkClient):
         """Send the records that are ready, and the next request for a coordinator."""
         self.hand_over(now)
         producer = self.producer
+        producer.is_flushing = any(isinstance(request, EndTxnRequest) for request in self.requests)
         for partition, leader in self.metadata.leaders.items():
             producer.update_leader(partition, leader)
         for number, broker, _, partition, batch in producer.poll(now, draw=0):
@@ -285,11 +297,11 @@ class TransactionalSender(NetworkClient):
             return
         if response is None or response.error in OTHER_COORDINATOR:
             self.coordinators.pop(lookup, None)
-            self.retry_ms = now + self.settings.retry_backoff_ms
+            self.retry_ms = now + self.producer_settings.retry_backoff_ms
         elif isinstance(response, FindCoordinatorResponse):
             self.coordinators[lookup] = response.node_id
         elif response.error is Error.CONCURRENT_TRANSACTIONS:
-            self.retry_ms = now + self.settings.retry_backoff_ms
+            self.retry_ms = now + self.producer_settings.retry_backoff_ms
         elif response.error:
             self.requests.remove(request)
             self.fail(RENAMED.get(response.error, response.error))

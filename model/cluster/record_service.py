@@ -259,16 +259,17 @@ class RecordService:
     # -- consumers
 
     def fetch(self, request_id: RequestId, request: FetchRequest, now: int) -> None:
-        """Respond with batches or errors as soon as there are any, or else after `max_wait_ms`."""
+        """Respond with batches or errors as soon as there are enough, or else after `max_wait_ms`."""
 
         def respond() -> Response:
             return FetchResponse(Error.NONE, tuple([self.read(part, request) for part in request.partitions]))
 
         def complete_if_news(part: FetchPartition) -> None:
-            if request_id in self.parked and self.has_news(part, request):
+            if request_id in self.parked and self.has_news(part, request) and self.has_enough(request):
                 self.complete(request_id)
 
-        if request.max_wait_ms <= 0 or any(self.has_news(part, request) for part in request.partitions):
+        has_news = any(self.has_news(part, request) for part in request.partitions)
+        if min(request.max_wait_ms, request.min_bytes) <= 0 or (has_news and self.has_enough(request)):
             self.broker.respond(request_id, respond())
             return
         replicas = [self.broker.replicas[part.partition] for part in request.partitions]
@@ -286,6 +287,14 @@ class RecordService:
         end = replica.last_stable_offset if request.is_read_committed else replica.high_watermark
         has_batches_or_error = offset < end or not replica.log.start_offset <= offset <= replica.log.end_offset
         return has_batches_or_error or (rack is not None and can_serve(replica, rack, offset))
+
+    def has_enough(self, request: FetchRequest) -> bool:
+        """Whether a fetch that has news need not wait for `min_bytes`. An error or another replica never waits."""
+        if request.min_bytes <= 1:
+            return True
+        results = [self.read(part, request) for part in request.partitions]
+        is_urgent = any(one.error or one.preferred_read_replica is not None for one in results)
+        return is_urgent or sum(len(one.records) for one in results) >= request.min_bytes
 
     def read(self, part: FetchPartition, request: FetchRequest) -> Fetched:
         """The batches from an offset on that are below the high watermark, or the replica to read from instead."""
@@ -306,7 +315,8 @@ class RecordService:
         if replica.switches.fetch_beyond_high_watermark:
             end = log.end_offset
         if offset < end and not replica.switches.fetch_returns_nothing:
-            for batch in log.serve(offset, self.broker.context.fetch_batches_max, end):
+            count = end - offset if request.min_bytes > 1 else self.broker.context.fetch_batches_max
+            for batch in log.serve(offset, count, end):
                 if batches and size + len(batch.data) > part.partition_max_bytes:
                     break
                 batches.append(batch.data)

@@ -11,6 +11,7 @@ import pytest
 from logproof.simulator import AbortTransaction, Coordinator, Kill, Leader, Pause, Stall, Topic, start_cluster
 from tests.guarantees.cases import checks_of
 from tests.guarantees.scenarios import DYNAMIC, owner_first, scenario
+from tests.usual_settings import ASSIGNS_AT_ONCE
 
 
 @scenario("END-1.processed", fails_with="commit_of_prefetched_records")
@@ -32,7 +33,7 @@ def test_an_acknowledged_record_is_processed_before_the_offset_passes_it(kind):
 
 @scenario("END-1.order", fails_with="position_at_end_of_batch")
 def test_an_owner_processes_the_records_in_the_order_of_the_log(kind):
-    settings = {"producer_settings": {"batch_size": 1000}, "group_settings": {"max_poll_records": 2}}
+    settings = {"producer_settings": {"batch_size": 1000}, "group_settings": ASSIGNS_AT_ONCE | {"max_poll_records": 2}}
     with start_cluster("orders", **settings, **kind.group_of(1)) as cluster:
         cluster.send(5)  # one batch, which takes three polls
         cluster.apply(Kill(Leader("orders"), duration_ms=500))
@@ -44,7 +45,9 @@ def test_an_owner_processes_the_records_in_the_order_of_the_log(kind):
 
 @scenario("END-1.once", fails_with="processed_before_acknowledgement")
 def test_no_record_is_processed_twice_across_a_handover_and_a_fail_over(kind):
-    with start_cluster("orders", group_settings={"commits_before_processing": True}, **kind.group_of(2)) as cluster:
+    with start_cluster(
+        "orders", group_settings=ASSIGNS_AT_ONCE | {"commits_before_processing": True}, **kind.group_of(2)
+    ) as cluster:
         owner, _ = owner_first(cluster)
         cluster.hold("OffsetCommit", sender=owner)
         cluster.send(3)

@@ -43,6 +43,7 @@ from tests.guarantees.components import drive_components
 from tests.guarantees.drawn_faults import with_drawn_faults
 from tests.guarantees.machines import BROKERS, ClusterMachine, cases_of, choice, pick
 from tests.guarantees.scenarios import owner_first, scenario
+from tests.usual_settings import ASSIGNS_AT_ONCE
 
 
 @scenario("OFF-1.last", fails_with="offsets_of_lagging_high_watermark")
@@ -104,7 +105,9 @@ def test_a_commit_after_processing_skips_no_record(kind):
 
 @scenario("OFF-2.once", fails_with="processed_before_acknowledgement")
 def test_a_commit_before_processing_repeats_no_record(kind):
-    with start_cluster("orders", group_settings={"commits_before_processing": True}, **kind.group_of(1)) as cluster:
+    with start_cluster(
+        "orders", group_settings=ASSIGNS_AT_ONCE | {"commits_before_processing": True}, **kind.group_of(1)
+    ) as cluster:
         (member,) = cluster.members
         cluster.hold("OffsetCommit")  # while the member waits for the response, it sends no other commit
         cluster.send(3)
@@ -119,7 +122,7 @@ def test_a_commit_before_processing_repeats_no_record(kind):
 def test_the_next_owner_goes_on_where_the_last_one_has_stopped(kind):
     seldom = {"auto_commit_interval_ms": 1000}
     topic = Topic("orders", partitions=2)
-    with start_cluster(topic, late_members=1, group_settings=seldom, **kind.group_of(2)) as cluster:
+    with start_cluster(topic, late_members=1, group_settings=ASSIGNS_AT_ONCE | seldom, **kind.group_of(2)) as cluster:
         owner, successor = cluster.members
         cluster.start_member(successor)  # it takes one partition over in a rebalance
         join = cluster.hold(kind.join_api, sender=owner)
@@ -143,7 +146,7 @@ def test_the_next_owner_goes_on_where_the_last_one_has_stopped(kind):
 @scenario("OFF-3", fails_with="expiry_while_rebalancing")
 def test_an_offset_expires_only_when_it_is_due(kind):
     retention = {"offsets_retention_ms": 500, "offsets_retention_check_interval_ms": 50, "commits_old_positions": False}
-    with start_cluster("orders", group_settings=retention, **kind.group_of(1)) as cluster:
+    with start_cluster("orders", group_settings=ASSIGNS_AT_ONCE | retention, **kind.group_of(1)) as cluster:
         cluster.send(3)
         cluster.run_for(1000)
         assert cluster.fetch_offsets() == {"orders-0": 3}  # the commit is old, but the group has a member
@@ -174,7 +177,7 @@ def test_polls_skip_no_record():
 
 @scenario("OFF-4.repeat", fails_with="fetch_returns_whole_batch")
 def test_polls_return_no_record_twice(kind):
-    settings = {"producer_settings": {"batch_size": 1000}, "group_settings": {"max_poll_records": 1}}
+    settings = {"producer_settings": {"batch_size": 1000}, "group_settings": ASSIGNS_AT_ONCE | {"max_poll_records": 1}}
     with start_cluster("orders", **settings, **kind.group_of(1)) as cluster:
         cluster.send(5)  # one batch
         cluster.run_until(lambda: cluster.messages.processed == [0])
@@ -188,7 +191,7 @@ def test_polls_return_no_record_twice(kind):
 @scenario("OFF-5", fails_with="deleted_topic_keeps_offsets")
 def test_an_offset_is_deleted_with_its_topic(kind):
     often = {"offsets_retention_check_interval_ms": 100}
-    with start_cluster("orders", group_settings=often, **kind.group_of(1)) as cluster:
+    with start_cluster("orders", group_settings=ASSIGNS_AT_ONCE | often, **kind.group_of(1)) as cluster:
         cluster.send(3)
         cluster.run_until(lambda: cluster.fetch_offsets() == {"orders-0": 3})
         cluster.apply(Kill(Role.MEMBERS))

@@ -31,6 +31,7 @@ from tests.guarantees.drawn_faults import with_drawn_faults
 from tests.guarantees.machines import cases_of, choice
 from tests.guarantees.scenarios import STATIC, kinds_with, scenario
 from tests.guarantees.test_offsets import Offsets
+from tests.usual_settings import ASSIGNS_AT_ONCE
 
 
 @scenario("GRP-1.owner", fails_with="revocation_forgotten")
@@ -93,7 +94,7 @@ def test_other_members_give_up_only_what_moves(kind):
 
 @scenario("GRP-3.back", fails_with="returning_member_needs_room", fails_in="static-eager", only=STATIC)
 def test_a_static_member_gets_its_partitions_back(kind):
-    full_group = {"group_settings": {"group_max_size": 2}, **kind.group_of(2)}
+    full_group = {"group_settings": ASSIGNS_AT_ONCE | {"group_max_size": 2}, **kind.group_of(2)}
     with start_cluster(Topic("orders", partitions=2), **full_group) as cluster:
         first, _ = cluster.members
         partitions = cluster.owned_by(first)

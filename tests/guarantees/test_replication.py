@@ -19,6 +19,7 @@ from tests.guarantees.components import drive_components
 from tests.guarantees.drawn_faults import with_drawn_faults
 from tests.guarantees.machines import BROKERS, ClusterMachine, brokers, cases_of
 from tests.guarantees.scenarios import scenario
+from tests.usual_settings import SINGLE_RECORDS
 
 
 @scenario("REP-1", fails_with="diverging_fetch_counts")
@@ -183,7 +184,7 @@ def test_after_the_faults_a_partition_gets_a_leader():
 @scenario("REP-8.writes", fails_with="failures_not_reported")
 def test_after_the_faults_each_write_has_its_outcome():
     settings = {"delivery_timeout_ms": 500, "request_timeout_ms": 200, "enable_idempotence": False}
-    with start_cluster("orders", producer_settings=settings) as cluster:
+    with start_cluster("orders", producer_settings=SINGLE_RECORDS | settings) as cluster:
         (producer,) = cluster.producers
         cluster.send()
         cluster.apply(Isolate(producer, duration_ms=1000, from_=Role.BROKERS))

@@ -19,7 +19,6 @@ from logproof.checkers.simulator.clusters import GroupProtocol, cluster_with
 from logproof.checkers.simulator.faults.clients import Stall
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.scripted.cluster import DIRECTOR, ScriptedCluster, Setup, start_reference
-from logproof.checkers.simulator.scripted.settings import with_settings
 from logproof.model.client.events import AbortTransaction, Disconnect
 from logproof.model.protocol import OUTPUT_TOPIC, PartitionSet, Topic
 
@@ -77,7 +76,7 @@ def start_processors(
     system = cluster_with(
         INPUTS, outputs, consumers=0, transactions=version, protocol=protocol, bug=bug, corrected=True
     )
-    cluster = with_settings(system, {"broker": QUICK_BROKERS}).cluster
+    cluster = replace(system.cluster, **QUICK_BROKERS)
     assert cluster.transactions is not None
     offsets = replace(cluster.offsets_topic, replicas=(GROUP_COORDINATOR, 0, 1))
     cluster = replace(

@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final, get_args
 
-from logproof.checkers.reference.scenes.scene import QUICK_BROKERS, Scene
+from logproof.checkers.reference.scenes.scene import BROKER_SETTINGS, Scene
 from logproof.checkers.simulator.actions import Coordinator
 from logproof.checkers.simulator.clusters import GroupProtocol
 from logproof.checkers.simulator.faults.clients import CloseConsumer
@@ -69,8 +69,8 @@ def start_group(  # noqa: PLR0913 - those of `start_cluster`
         protocol=protocol,
         late_members=late_members,
         instance_ids=instance_ids,
-        broker_settings=QUICK_BROKERS | {"offsets_topic": offsets_log},
-        consumer_settings=consumer_settings,
+        broker_settings=BROKER_SETTINGS | {"offsets_topic": offsets_log},
+        consumer_settings=consumer_settings and {"auto.offset.reset": "earliest", **consumer_settings},
         group_settings=QUICK_GROUP | settings,
         corrected=True,
     )
@@ -288,7 +288,7 @@ def former_coordinator(protocol: GroupProtocol, *, has_marks: bool = False) -> N
 def transaction(protocol: GroupProtocol) -> None:
     """A transaction commits the offset of the record that it has transformed."""
     with start_cluster(
-        consumers=0, transactions=2, protocol=protocol, broker_settings=QUICK_BROKERS, corrected=True
+        consumers=0, transactions=2, protocol=protocol, broker_settings=BROKER_SETTINGS, corrected=True
     ) as cluster:
         cluster.send()
         cluster.hold("EndTxn").deliver()

@@ -14,7 +14,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
-from logproof.checkers.reference.scenes.scene import QUICK_BROKERS, Scene
+from logproof.checkers.reference.scenes.scene import BROKER_SETTINGS, Scene
 from logproof.checkers.simulator.actions import ActiveController, Leader
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.faults.nodes import Kill, Pause
@@ -33,7 +33,7 @@ ALL_BROKERS: Final = {0, 1, 2}
 
 def start_brokers(topic: Topic, batch_size: int = 1, **options: Any) -> ScriptedCluster:
     producer = {"request_timeout_ms": 150, "batch_size": batch_size}
-    brokers = QUICK_BROKERS | options.pop("broker_settings", {})
+    brokers = BROKER_SETTINGS | options.pop("broker_settings", {})
     return start_cluster(topic, broker_settings=brokers, producer_settings=producer, corrected=True, **options)
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import Any, Final
 
 from logproof.checkers.reference.cluster.fuzzers.applications import CHECKS, outcome_of_result
 from logproof.checkers.results.scope import NotExamined
@@ -18,12 +18,19 @@ from logproof.checkers.simulator.scripted.under_faults import RunUnderFaults
 WAIT_MS: Final = 1_500
 """How long a step of a scene waits. After that, the run is healed, which demands progress within its own limits."""
 STALLED_RUNS: Final = "runs whose faults have left a partition without a leader"
-QUICK_BROKERS: Final = {
+QUICK_BROKERS: Final[dict[str, Any]] = {
     "broker_session_timeout_ms": 100,
     "replica_lag_time_max_ms": 120,
     "log_cleanup_interval_ms": 10_000,
 }
 """Most events of a run are those of idle nodes, while a timeout runs. So short timeouts make it cheap."""
+BROKER_SETTINGS: Final = QUICK_BROKERS | {
+    "default.replication.factor": 3,
+    "min.insync.replicas": 2,
+    "group.consumer.assignment.interval.ms": 0,
+    "auto.create.topics.enable": False,
+}
+"""For `start_cluster`, which otherwise has Kafka's defaults for these."""
 
 
 def deliver_unless_given_up(held: HeldRequest) -> None:

@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Final
 
-from logproof.checkers.reference.scenes.scene import QUICK_BROKERS, Scene
+from logproof.checkers.reference.scenes.scene import BROKER_SETTINGS, Scene
 from logproof.checkers.simulator.actions import Leader
 from logproof.checkers.simulator.faults.clients import AbortTransaction, TakeOver
 from logproof.checkers.simulator.faults.operations import ElectLeader
@@ -24,7 +24,7 @@ ENDS: Final = frozenset({"EndTxn", "WriteTxnMarkers"})
 def start_with_input(version: int) -> ScriptedCluster:
     """A cluster whose processor is about to get message 0."""
     cluster = start_cluster(
-        ORDERS, consumers=0, transactions=version, protocol="eager", broker_settings=QUICK_BROKERS, corrected=True
+        ORDERS, consumers=0, transactions=version, protocol="eager", broker_settings=BROKER_SETTINGS, corrected=True
     )
     with cluster.without_faults():
         cluster.apply(ElectLeader(Leader(OUTPUT_TOPIC), broker=1))

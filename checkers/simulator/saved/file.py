@@ -34,7 +34,7 @@ from logproof.checkers.simulator.scenario import ALL_CHECKS, BROKER_CHECKS, Scen
 from logproof.checkers.simulator.simulation import Simulation
 
 FORMAT: Final = "logproof-run"
-VERSION: Final = 6
+VERSION: Final = 7
 CLUSTER_VERSION: Final = 2
 """Raise it when saved settings or events would mean something else. Files of version 1 are of cluster version 1."""
 KIND: Final = "cluster"

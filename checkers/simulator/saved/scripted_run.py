@@ -24,7 +24,7 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story.last_changes import Moment
 
 FORMAT: Final = "logproof-scripted-run"
-VERSION: Final = 3
+VERSION: Final = 4
 
 
 class StoredCall(msgspec.Struct, forbid_unknown_fields=True):

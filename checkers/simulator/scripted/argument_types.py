@@ -5,13 +5,19 @@ from functools import cache, wraps
 from inspect import Parameter, signature
 from math import ceil, isfinite
 from numbers import Integral
+from os import PathLike
 from types import UnionType
 from typing import Any, Final, Union, get_args, get_origin, get_type_hints
 
 from logproof.checkers.host.masking import without_secrets
 from logproof.checkers.simulator.field_types import describe, fits
 
-CONTAINERS: Final[Mapping[Any, str]] = {Mapping: "a dict", Sequence: "a list", Callable: "a function"}
+CONTAINERS: Final[Mapping[Any, str]] = {
+    Mapping: "a dict",
+    Sequence: "a list",
+    Callable: "a function",
+    PathLike: "a path",
+}
 
 
 def checks_types[**P, T](function: Callable[P, T]) -> Callable[P, T]:

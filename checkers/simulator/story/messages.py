@@ -19,7 +19,7 @@ from logproof.model.protocol import Error, Request, Response
 OMITTED_FIELDS: Final = frozenset({
     "timeout_ms", "timeouts_ms", "max_wait_ms", "partition_max_bytes", "spare", "user_data", "require_stable",
     "brokers", "current_leader", "max_records", "log_start_offset", "is_read_committed", "version",
-    "log_append_time",
+    "log_append_time", "min_bytes",
 })  # fmt: skip
 """The fields that a story leaves out."""
 PARTITION_SET_FIELDS: Final = frozenset({"owned", "assignment", "partitions"})

@@ -62,6 +62,7 @@ from logproof.systems.apache_kafka.scenarios.layout import FREQUENT_CLEANUP_MS, 
 from logproof.systems.apache_kafka.scenarios.network import Message
 from logproof.systems.apache_kafka.scenarios.refusals import refusal_of, rules_against
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun
+from logproof.systems.apache_kafka.scenarios.settings import scaled
 from logproof.systems.apache_kafka.scenarios.story import STARTED, in_words_of_test, lines_of
 from logproof.systems.apache_kafka.scenarios.transaction_calls import TransactionCalls
 from logproof.systems.apache_kafka.scenarios.verdict import ScenarioRecord, expired_below, judge_scenario
@@ -69,7 +70,7 @@ from logproof.systems.apache_kafka.scenarios.views import number_of
 from logproof.systems.apache_kafka.scenarios.whole_run import describe_run, tell_whole_run
 from logproof.systems.apache_kafka.servers.cluster import OPERATOR
 from logproof.systems.apache_kafka.servers.files import NO_LEADER, PartitionState
-from logproof.systems.apache_kafka.servers.recovery import Recovery
+from logproof.systems.apache_kafka.servers.recovery import PATIENCE_MS, Recovery
 from logproof.systems.apache_kafka.servers.runner import end_run
 
 WARM_UP_MS: Final = 30
@@ -232,7 +233,7 @@ class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldM
         self.healed_ms = run.now
         run.cluster.start(OPERATOR)
         with collect_excuses() as self.excuses:
-            Recovery(run.cluster, self._record).check()
+            Recovery(run.cluster, self._record, max(PATIENCE_MS, scaled(wait_ms_for(run.layout.system)))).check()
             self._record.changes = run.cluster.metadata.changes()
             chosen = tuple(rules_against(one.error) for one in self._chosen_errors if one.has_struck)
             for symptom in judge_scenario(run, self._record):
@@ -300,6 +301,9 @@ class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldM
         write_output(path, EVENT_LOG, "".join(f"{line}\n" for line in lines_of(run, run.cluster.events)).encode())
 
     def _keep_log(self) -> str:
+        return "\n".join((*self._describe_defaults(), self._save_failed_run()))
+
+    def _save_failed_run(self) -> str:
         draw = DRAW_RUN.get()
         find_file = FILE_OF_FAILED_RUN.get()
         try:
@@ -331,6 +335,7 @@ class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldM
 
     @checks_types
     def apply(self, action: Action) -> bool:
+        self._configuration.require_followed(action)
         self.note(f"the test: {action.name}")
         if not isinstance(action, Send):
             self._note_disturbance()

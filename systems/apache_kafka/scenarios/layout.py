@@ -156,17 +156,14 @@ class Layout:
 
     def _processors(self) -> Iterator[ScenarioProgram]:
         for processor in self.reference.deployment.processors:
-            properties = settings.of_consumer(processor.settings) | settings.of_processor(
-                processor.transaction_settings
-            )
+            properties = settings.of_consumer(processor.settings) | settings.of_processor(self.system)
             properties["transactional.id"] = processor.transactional_id
             yield ScenarioProgram(host_of_node(processor.number), "pipeline", properties)
 
     def _transactional_producers(self) -> Iterator[ScenarioProgram]:
         for sender in self.reference.deployment.transactional_senders:
-            properties = settings.of_transactional_producer(sender.settings) | {
-                "transactional.id": sender.transactional_id
-            }
+            properties = settings.of_transactional_producer(sender.settings, self.system.producer_of_transactions)
+            properties["transactional.id"] = sender.transactional_id
             yield ScenarioProgram(host_of_node(sender.number), "scripted transactions", properties)
 
     def _place(self, topic: str) -> tuple[tuple[int, ...], ...]:

@@ -9,11 +9,12 @@ from typing import Any, Final
 
 from logproof.checkers.simulator.clusters import cluster_with
 from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
-from logproof.checkers.simulator.scripted.settings import MS_PER_MINUTE, TRANSACTION_TIMEOUT_MS_MAX
+from logproof.checkers.simulator.scripted.settings.fields import MS_PER_MINUTE, TRANSACTION_TIMEOUT_MS_MAX
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings as ClusterSettings
 from logproof.model.declarations.settings import broken_limits
+from logproof.model.deployment import System
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
@@ -96,7 +97,7 @@ def of_servers(cluster: ClusterSettings, *, assigns_at_once: bool = True) -> Pro
         properties["transaction.max.timeout.ms"] = scaled(TRANSACTION_TIMEOUT_MS_MAX)
     for group in cluster.all_groups:
         properties |= of_coordinators(group) | (ASSIGNS_AT_ONCE if assigns_at_once else {})
-    for group in cluster.groups:
+    for group in cluster.all_groups:
         if interval_ms := scaled(group.assignment_interval_ms):
             properties |= {f"group.consumer.{bound}assignment.interval.ms": interval_ms for bound in ("", "max.")}
     return properties
@@ -179,7 +180,8 @@ def of_consumer(consumer: ConsumerSettings) -> Properties:
         "fetch_max_wait_ms",
         "metadata_recovery_strategy",
     ]
-    names += (name for name in ("client_rack", "group_instance_id") if getattr(consumer, name) is not None)
+    optional = "client_rack", "group_instance_id", "fetch_min_bytes"
+    names += (name for name in optional if getattr(consumer, name) != getattr(USUAL.consumers[0], name))
     require_usual(consumer, USUAL.consumers[0], (*names, "topics", "group_id", "subscription"))
     if consumer.auto_offset_reset == "none":
         raise NotOnKafka("auto.offset.reset=none: the applications do not handle the exception of such a poll")
@@ -191,7 +193,8 @@ def of_consumer(consumer: ConsumerSettings) -> Properties:
 
 
 def of_member(group: GroupSettings) -> Properties:
-    names = "max_poll_interval_ms", "max_poll_records", "auto_commit_interval_ms", "request_timeout_ms"
+    names = ["max_poll_interval_ms", "max_poll_records", "auto_commit_interval_ms", "request_timeout_ms"]
+    names += ["retry_backoff_ms"] if group.retry_backoff_ms != USUAL.cluster.groups[0].retry_backoff_ms else []
     sessions = "session_timeout_ms", "heartbeat_interval_ms"
     of_commits = "enable_auto_commit", "commits_old_positions", "commits_before_processing"
     of_brokers = "group_max_size", "group_initial_rebalance_delay_ms", "offsets_retention_ms", "assignment_interval_ms"
@@ -212,27 +215,32 @@ def of_member(group: GroupSettings) -> Properties:
     return properties | of_protocol(group)
 
 
-def of_processor(transactions: TransactionSettings) -> Properties:
+def of_processor(system: System) -> Properties:
     """The settings of its membership and of its producer."""
+    transactions = system.cluster.transactions
+    assert transactions is not None
     names = "transaction_timeout_ms", "request_timeout_ms", "retry_backoff_ms"
     require_usual(transactions, USUAL.cluster.transactions, (*names, "version", "topic", "output_topic", "group"))
     group = transactions.group
+    producer = of_producer(system.producer_of_transactions) if system.producer_of_transactions else {}
     return {
-        **of_member(replace(group, group_id=USUAL.cluster.groups[0].group_id)),
         **same_names(transactions, names),
+        **of_member(replace(group, group_id=USUAL.cluster.groups[0].group_id)),
+        **{f"workload.producer.{name}": value for name, value in producer.items()},
         "linger.ms": 0,
         "group.id": group.group_id,
         "workload.topics": ",".join(group.topics),
     }
 
 
-def of_transactional_producer(transactions: TransactionSettings) -> Properties:
+def of_transactional_producer(transactions: TransactionSettings, producer: ProducerSettings | None) -> Properties:
     names = "transaction_timeout_ms", "request_timeout_ms", "retry_backoff_ms"
     return {
         **same_names(transactions, names),
         **of_connections(transactions.retry_backoff_ms, transactions.retry_backoff_ms),
         "linger.ms": 0,
         "delivery.timeout.ms": scaled(10 * transactions.request_timeout_ms),
+        **(of_producer(producer) if producer else {}),
     }
 
 

@@ -37,8 +37,9 @@ POLL_MS: Final = 500
 class Recovery:
     """Adds the final logs to a record, and the symptoms of a cluster that does not recover."""
 
-    def __init__(self, cluster: Cluster, record: ServersRecord) -> None:
+    def __init__(self, cluster: Cluster, record: ServersRecord, patience_ms: int = PATIENCE_MS) -> None:
         self._cluster = cluster
+        self._patience_ms = patience_ms
         self._record = record
         self._ends: dict[str, int] = {}
         """The high watermark of each partition that can be read to its end."""
@@ -81,11 +82,11 @@ class Recovery:
         cluster.await_operator()
 
     def _await(self, rule: Property, pending: Callable[[], Sequence[str]], problem: str) -> bool:
-        has_ended = self._cluster.wait(lambda: not pending(), PATIENCE_MS, POLL_MS)
+        has_ended = self._cluster.wait(lambda: not pending(), self._patience_ms, POLL_MS)
         left = () if has_ended else pending()
         rule.count()
         for item in left:  # each may have another cause
-            self._record.require(rule, holds=False, found=f"for {PATIENCE_MS // 1000} s, {problem} {item}")
+            self._record.require(rule, holds=False, found=f"for {self._patience_ms // 1000} s, {problem} {item}")
         return not left
 
     def _stop(self, programs: Iterable[str]) -> None:

@@ -5,6 +5,7 @@ from itertools import permutations
 import pytest
 
 from logproof.simulator import start_cluster, under_all_orders
+from tests.usual_settings import KIP_848
 
 
 def send_at_once(producers, seen):
@@ -52,7 +53,7 @@ def test_the_requests_of_one_connection_keep_their_order():
     @under_all_orders()
     def commit_twice():
         with start_cluster(
-            "orders", brokers=1, consumers=0, members=1, by_hand=True, consumer_settings=NO_AUTO
+            "orders", brokers=1, consumers=0, members=1, by_hand=True, consumer_settings=KIP_848 | NO_AUTO
         ) as cluster:
             (member,) = cluster.members
             with cluster.without_faults():

@@ -20,7 +20,7 @@ def test_a_partition_that_stays_without_a_leader_is_named():
 
 
 def delete_the_topic_of_a_group(settings):
-    with start_cluster("orders", brokers=1, members=1, consumers=0, broker_settings=settings) as cluster:
+    with start_cluster("orders", brokers=1, members=1, consumers=0, group_settings=settings) as cluster:
         cluster.send()
         cluster.run_until(lambda: cluster.fetch_offsets() == {"orders-0": 1})
         cluster.apply(DeleteTopic("orders"))

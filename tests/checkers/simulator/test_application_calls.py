@@ -3,6 +3,7 @@
 import pytest
 
 from logproof.simulator import Error, Kill, Pause, Topic, start_cluster
+from tests.usual_settings import EARLIEST, KIP_848
 
 PROTOCOLS = "eager", "cooperative", "consumer"
 NO_AUTO_COMMIT = {"enable.auto.commit": "false"}
@@ -11,7 +12,7 @@ NO_AUTO_COMMIT = {"enable.auto.commit": "false"}
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_the_next_owner_begins_at_what_was_committed_by_hand(protocol):
     settings = NO_AUTO_COMMIT | {"max.poll.records": 2}
-    options = {"members": 2, "late_members": 1, "protocol": protocol, "consumer_settings": settings}
+    options = {"members": 2, "late_members": 1, "protocol": protocol, "consumer_settings": EARLIEST | settings}
     with start_cluster("orders", by_hand=True, **options) as cluster:
         first, second = cluster.members
         cluster.send(4)
@@ -42,7 +43,7 @@ def test_a_seek_repeats_or_skips_records(has_group):
 
 
 def test_a_commit_of_a_chosen_offset_leaves_the_position():
-    with start_cluster("orders", members=1, by_hand=True, consumer_settings=NO_AUTO_COMMIT) as cluster:
+    with start_cluster("orders", members=1, by_hand=True, consumer_settings=KIP_848 | NO_AUTO_COMMIT) as cluster:
         (member,) = cluster.members
         cluster.send(3)
         for offset in (3, 1):
@@ -52,7 +53,7 @@ def test_a_commit_of_a_chosen_offset_leaves_the_position():
 
 
 def test_a_commit_by_hand_of_an_expelled_member_is_refused():
-    with start_cluster("orders", members=2, protocol="eager", consumer_settings=NO_AUTO_COMMIT) as cluster:
+    with start_cluster("orders", members=2, protocol="eager", consumer_settings=EARLIEST | NO_AUTO_COMMIT) as cluster:
         zombie, successor = cluster.members
         cluster.send(2)
         cluster.run_until(lambda: len(cluster.polled_by(zombie)) == 2)
@@ -65,7 +66,9 @@ def test_a_commit_by_hand_of_an_expelled_member_is_refused():
 
 @pytest.mark.parametrize(("policy", "polled"), [("earliest", [0, 1]), ("latest", [1]), ("none", [])])
 def test_auto_offset_reset_says_where_a_new_group_begins(policy, polled):
-    with start_cluster("orders", members=1, late_members=1, consumer_settings={"auto.offset.reset": policy}) as cluster:
+    with start_cluster(
+        "orders", members=1, late_members=1, consumer_settings=KIP_848 | {"auto.offset.reset": policy}
+    ) as cluster:
         (member,) = cluster.members
         cluster.send()
         cluster.start_member(member)
@@ -86,7 +89,7 @@ def test_kafkas_names_reach_the_part_that_has_them_and_dependent_settings_follow
     (group,) = system.cluster.groups
     (producer,) = system.producers
     assert (group.heartbeat_interval_ms, group.session_timeout_ms) == (5_000, 45_000)
-    assert (producer.acks, producer.enable_idempotence, producer.delivery_timeout_ms) == (1, False, 30_000)
+    assert (producer.acks, producer.enable_idempotence, producer.delivery_timeout_ms) == (1, False, 120_000)
     assert (system.cluster.topics[0].min_insync_replicas, system.cluster.topics[0].is_compacted) == (3, True)
 
 

@@ -3,12 +3,13 @@
 import pytest
 
 from logproof.simulator import CreateTopic, DeleteTopic, Error, Kill, Stop, start_cluster, under_all_faults
+from tests.usual_settings import KIP_848
 
 
 @pytest.mark.parametrize("corrected", [True, False])
 def test_a_commit_below_the_min_isr_fails_and_takes_effect_later(corrected):
     settings = {"enable.auto.commit": False}
-    with start_cluster(members=1, by_hand=True, consumer_settings=settings, corrected=corrected) as cluster:
+    with start_cluster(members=1, by_hand=True, consumer_settings=KIP_848 | settings, corrected=corrected) as cluster:
         (member,) = cluster.members
         cluster.send(3)
         cluster.poll(member)

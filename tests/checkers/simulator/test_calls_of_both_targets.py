@@ -3,9 +3,10 @@
 import pytest
 
 from logproof.simulator import Error, RestartInTurn, ShutDown, Topic, start_cluster
+from tests.usual_settings import EARLIEST, KIP_848, SINGLE_RECORDS
 
 TWO = Topic("orders", partitions=2)
-BY_HAND = {"by_hand": True, "consumers": 0, "consumer_settings": {"enable.auto.commit": False}}
+BY_HAND = {"by_hand": True, "consumers": 0, "consumer_settings": KIP_848 | {"enable.auto.commit": False}}
 
 
 def test_the_offsets_of_the_processors_can_be_fetched():
@@ -35,7 +36,7 @@ def test_a_chosen_partition_takes_any_key():
 
 @pytest.mark.parametrize("settings", [{}, {"linger.ms": 20, "batch.size": 1000}], ids=["apart", "in one batch"])
 def test_a_producer_has_several_open_sends(settings):
-    with start_cluster("orders", producer_settings=settings) as cluster:
+    with start_cluster("orders", producer_settings=SINGLE_RECORDS | settings) as cluster:
         cluster.send(2, wait=False)
         cluster.send(1, wait=False)
         assert cluster.pending_sends(cluster.producers[0]) == 3
@@ -128,7 +129,9 @@ def test_a_member_believes_an_error_about_its_generation(protocol, api, error, c
 @pytest.mark.deep
 def test_a_member_whose_commit_before_a_join_is_refused_has_lost_its_partitions(protocol):
     seldom = {"auto.commit.interval.ms": 1000}
-    with start_cluster("orders", members=2, late_members=1, protocol=protocol, consumer_settings=seldom) as cluster:
+    with start_cluster(
+        "orders", members=2, late_members=1, protocol=protocol, consumer_settings=EARLIEST | seldom
+    ) as cluster:
         first, second = cluster.members
         cluster.fail_next("OffsetCommit", Error.ILLEGAL_GENERATION, first)
         cluster.start_member(second)

@@ -3,9 +3,10 @@
 import pytest
 
 from logproof.simulator import CloseConsumer, Error, Isolate, Kill, Pause, Role, Stall, Stop, Topic, start_cluster
+from tests.usual_settings import EARLIEST, KIP_848, SAFE_BROKERS
 
 TWO = Topic("orders", partitions=2)
-BY_HAND = {"by_hand": True, "consumer_settings": {"enable.auto.commit": False}}
+BY_HAND = {"by_hand": True, "consumer_settings": KIP_848 | {"enable.auto.commit": False}}
 protocols = pytest.mark.parametrize("protocol", ["eager", "cooperative", "consumer"])
 
 
@@ -114,7 +115,9 @@ def test_a_commit_of_what_is_only_polled_fails():
 
 @pytest.mark.parametrize("policy", ["delete", "compact"])
 def test_a_tombstone_is_polled_without_a_message(policy):
-    with start_cluster("orders", members=1, topic_settings={"cleanup.policy": policy}) as cluster:
+    with start_cluster(
+        "orders", members=1, topic_settings={"cleanup.policy": policy, "min.insync.replicas": 2}
+    ) as cluster:
         cluster.send(key=1)
         cluster.run_until(lambda: cluster.messages.processed and cluster.messages.consumed)
         cluster.send(key=1, tombstone=True)
@@ -138,7 +141,9 @@ def test_messages_without_a_key_take_the_partitions_in_turn():
 
 def test_a_cooperative_member_commits_before_it_joins():
     seldom = {"auto.commit.interval.ms": 1000}
-    with start_cluster(TWO, members=2, late_members=1, protocol="cooperative", consumer_settings=seldom) as cluster:
+    with start_cluster(
+        TWO, members=2, late_members=1, protocol="cooperative", consumer_settings=EARLIEST | seldom
+    ) as cluster:
         cluster.send(4)
         cluster.run_until(lambda: len(cluster.messages.processed) == 4)
         cluster.start_member(cluster.members[1])
@@ -184,7 +189,7 @@ def test_a_classic_member_refuses_to_commit_while_it_joins(protocol, api):
 @pytest.mark.deep
 def test_a_partition_is_abandoned_only_between_its_revocation_and_the_next_join(commits, pause_ms):
     """The scenario of GRP-5.owned kills the member while it waits for its commit. Here it has joined already."""
-    options = {"instance_ids": (0, 1), "consumer_settings": {"enable.auto.commit": commits}}
+    options = {"instance_ids": (0, 1), "consumer_settings": KIP_848 | {"enable.auto.commit": commits}}
     with start_cluster(TWO, members=2, late_members=1, protocol="cooperative", **options) as cluster:
         first, second = cluster.members
         cluster.start_member(second)
@@ -273,7 +278,7 @@ def test_a_static_eager_member_that_restarts_with_other_topics_gives_up_the_old_
 @pytest.mark.deep
 def test_the_late_commit_of_a_dropped_topic_shows_the_finding_kept_epoch():
     options = {"members": 2, "late_members": 1, "subscriptions": (["a", "b"], ["a"]), **BY_HAND}
-    options["broker_settings"] = {"group.consumer.assignment.interval.ms": 500}
+    options["broker_settings"] = SAFE_BROKERS | {"group.consumer.assignment.interval.ms": 500}
 
     def deliver_late_commit(**rules):
         with start_cluster("a", "b", **options, **rules) as cluster:
@@ -348,7 +353,7 @@ def test_a_dropped_topic_is_revoked_before_the_new_one_is_assigned(protocol):
 def test_a_slow_static_member_keeps_its_partition_until_its_session_ends():
     settings = {"max.poll.interval.ms": 200, "session.timeout.ms": 600}
     with start_cluster(
-        members=2, consumers=0, protocol="eager", instance_ids=(0, 1), consumer_settings=settings
+        members=2, consumers=0, protocol="eager", instance_ids=(0, 1), consumer_settings=EARLIEST | settings
     ) as cluster:
         other, owner = sorted(cluster.members, key=cluster.owned_by)
         cluster.apply(Stall(owner, 1200))
@@ -374,7 +379,7 @@ def test_a_slow_static_member_keeps_its_partition_until_its_session_ends():
 def test_a_leader_that_finds_no_broker_begins_a_rebalance(brokers, fault, rebalances):
     settings = {"session.timeout.ms": 3000}
     with start_cluster(
-        brokers=brokers, members=1, consumers=0, protocol="eager", consumer_settings=settings
+        brokers=brokers, members=1, consumers=0, protocol="eager", consumer_settings=EARLIEST | settings
     ) as cluster:
         cluster.run_for(200)
         cluster.apply(fault)
@@ -387,7 +392,7 @@ def test_a_leader_that_finds_no_broker_begins_a_rebalance(brokers, fault, rebala
 def test_a_failure_after_an_outage_names_the_rebootstrap():
     def restart_the_broker():
         settings = {"session.timeout.ms": 3000}
-        with start_cluster(brokers=1, members=1, protocol="eager", consumer_settings=settings) as cluster:
+        with start_cluster(brokers=1, members=1, protocol="eager", consumer_settings=EARLIEST | settings) as cluster:
             cluster.apply(Stop(0, 50))
             cluster.run_for(600)
             assert cluster.group().generation == 1

@@ -5,9 +5,10 @@ import pytest
 from logproof.checkers.simulator.kafka_rules import IS_CORRECTED
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, setting
 from logproof.simulator import CloseConsumer, Error, Stall, start_cluster
+from tests.usual_settings import KIP_848
 
 pytestmark = pytest.mark.ignores_notes
-BY_HAND = {"by_hand": True, "consumers": 0, "consumer_settings": {"enable.auto.commit": False}}
+BY_HAND = {"by_hand": True, "consumers": 0, "consumer_settings": KIP_848 | {"enable.auto.commit": False}}
 
 
 def overtake(cluster):

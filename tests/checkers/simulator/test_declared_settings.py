@@ -11,7 +11,8 @@ from logproof.checkers.simulator.faults.disks import BATCH_BYTES
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario, settings
 from logproof.checkers.simulator.profiles.settings import IN_SEQUENCE, wide_bounds, with_independent_settings
-from logproof.checkers.simulator.scripted.settings import KINDS, find_field
+from logproof.checkers.simulator.scripted.settings.definitions import ROLES
+from logproof.checkers.simulator.scripted.settings.fields import PARTS, followed
 from logproof.model.cluster.settings import DiskSettings, Settings
 from logproof.model.declarations.settings import OFF_OR_ON, Served, Setting, between, declared_settings, setting
 from logproof.model.quorum.node import Settings as QuorumSettings
@@ -66,10 +67,10 @@ def test_each_served_setting_is_served_and_declared_once():
     assert wire.OF_THE_MODEL.keys().isdisjoint(wire.OF_THE_WIRE)
 
 
-@pytest.mark.parametrize("part", KINDS)
+@pytest.mark.parametrize("part", ROLES)
 def test_a_scenario_takes_each_setting_by_its_declared_name(part):
-    for field, declared in declared_settings(KINDS[part]).items():
-        assert find_field(part, declared.name or field) == (part, field)
+    for field, declared in declared_settings(PARTS[part]).items():
+        assert followed(part)[declared.name or field.replace("_", ".")].name in (field, ""), field
 
 
 def test_no_usual_values_are_declared_and_never_drawn():

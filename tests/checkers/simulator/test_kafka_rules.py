@@ -26,6 +26,7 @@ from logproof.simulator import (
 )
 from logproof.specs.catalogue.findings import FINDINGS
 from logproof.testing.scenario_hooks import describe_missing
+from tests.usual_settings import ASSIGNS_AT_ONCE
 
 pytest_plugins = ["pytester"]
 pytestmark = pytest.mark.ignores_notes
@@ -44,7 +45,7 @@ def scale_out(**options):
 
 def keep_a_member_busy(**options):
     """A poll begins a commit of the record that it takes from the buffer."""
-    cluster = start_cluster(members=1, consumers=0, group_settings={"max.poll.records": 1}, **options)
+    cluster = start_cluster(members=1, consumers=0, group_settings=ASSIGNS_AT_ONCE | {"max.poll.records": 1}, **options)
     cluster.send(12)
     cluster.run_for(300)
     cluster.heal()

@@ -92,7 +92,7 @@ SETTINGS = {
 REFUSALS = (
     "is not possible", "does not run", "does not read", "has no position", "has no group", "add by_hand",
     "has no leader", "there is no partition", "can't arrive", "no late member",
-    "must be above", "it must be at least", "an idempotent producer needs",
+    "must be above", "it must be at least", "an idempotent producer needs", "transactions need",
 )  # fmt: skip
 """What a test may hear that does not look before it acts."""
 
@@ -123,6 +123,8 @@ def draw_arguments(chance):
         drawn = {name: values[0] if share == 1 else chance.choice(values) for name, values in settings.items()}
         if members or argument != "group_settings":
             arguments[argument] = {name: value for name, value in drawn.items() if chance.random() < share}
+    if arguments["broker_settings"]:
+        arguments["broker_settings"] |= {"default.replication.factor": replicas, "auto.create.topics.enable": False}
     if members:  # with Kafka's ten minutes, healing spends its whole budget after a topic was deleted
         arguments["group_settings"]["offsets.retention.check.interval.ms"] = 500
     return (topic, *chance.choice(((), (), ("audit",)))), arguments

@@ -8,6 +8,7 @@ from logproof.checkers.reference.transactions.checks.transactions import Transac
 from logproof.model.client.applications import Polled
 from logproof.simulator import Isolate, Kill, Pause, Topic, start_cluster
 from tests.command_line import logproof
+from tests.usual_settings import SAFE_BROKERS
 
 REMOVALS = {
     "deletion": {},
@@ -19,7 +20,7 @@ OFTEN = {"log.retention.check.interval.ms": 30}
 
 def read_and_remove(removal, **options):
     """The clients get six records, of which the first ones are then gone."""
-    cluster = start_cluster("orders", topic_settings=REMOVALS[removal], broker_settings=OFTEN, **options)
+    cluster = start_cluster("orders", topic_settings=REMOVALS[removal], broker_settings=SAFE_BROKERS | OFTEN, **options)
     for _ in range(3):
         cluster.send(2, key=0)
         cluster.run_for(40)
@@ -90,7 +91,7 @@ def play_drawn_removals(seed):
         "protocol": choices.pick(("consumer", "eager"), "protocol"),
     }
     topic = Topic("orders", partitions=choices.between(1, 2, "partitions"), replication_factor=3)
-    with start_cluster(topic, seed=seed, broker_settings=OFTEN, **clients, **options) as cluster:
+    with start_cluster(topic, seed=seed, broker_settings=SAFE_BROKERS | OFTEN, **clients, **options) as cluster:
         readers = [*cluster.consumers, *cluster.members[:1], *cluster.processors[:1]]
         for _ in range(4):
             ms = choices.pick((20, 150, 400), "duration")

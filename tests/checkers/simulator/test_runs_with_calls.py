@@ -12,13 +12,14 @@ from logproof.model.client import fetcher
 from logproof.model.client.transactional_sender import TransactionalSender
 from logproof.simulator import CloseConsumer, ElectLeader, Error, Kill, Leader, Pause, Topic, save_run, start_cluster
 from tests.checkers.simulator.test_transactions import logproof
+from tests.usual_settings import KIP_848
 
 
 def start(seed=0, protocol="consumer", version=2):
     topics = Topic("orders", partitions=2), "audit", Topic("out", partitions=2)
     options = {"transactions": version, "transactional_producers": ("a", "a", "b"), "protocol": protocol, "seed": seed}
     settings = {"enable.auto.commit": False, "isolation.level": "read_committed"}
-    return start_cluster(*topics, members=2, by_hand=True, consumer_settings=settings, **options)
+    return start_cluster(*topics, members=2, by_hand=True, consumer_settings=KIP_848 | settings, **options)
 
 
 def test_a_saved_run_repeats_each_call(tmp_path):

@@ -18,6 +18,7 @@ from logproof.simulator import (
     Topic,
     start_cluster,
 )
+from tests.usual_settings import ASSIGNS_AT_ONCE, SINGLE_RECORDS
 
 
 def test_a_run_that_a_spec_refuses_fails_with_its_story_although_the_test_asserts_nothing():
@@ -134,7 +135,7 @@ def test_a_step_that_is_not_possible_says_why(step, error, message):
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"members": 1, "group_settings": {"session.timeout": 1}}, "choose from .*session.timeout.ms"),
+        ({"members": 1, "group_settings": {"session.timeout": 1}}, "did you mean session.timeout.ms"),
         ({"group_settings": {"session_timeout_ms": 1}}, "add members=1"),
         ({"members": 2, "instance_ids": (0,)}, "an id for each of the 2 members"),
     ],
@@ -245,7 +246,9 @@ def test_healing_waits_for_a_long_session_and_a_spent_budget_is_no_violation(mon
 
 def test_a_group_with_the_heartbeat_of_apache_kafka_starts():
     timeouts = {"heartbeat_interval_ms": 5_000, "session_timeout_ms": 45_000}
-    cluster = start_cluster(Topic("orders", partitions=2), members=2, consumers=0, group_settings=timeouts)
+    cluster = start_cluster(
+        Topic("orders", partitions=2), members=2, consumers=0, group_settings=ASSIGNS_AT_ONCE | timeouts
+    )
     assert [len(cluster.owned_by(member)) for member in cluster.members] == [1, 1]
 
 
@@ -256,7 +259,7 @@ def test_the_spec_follows_two_members_that_join_with_one_instance_id():
 
 
 def test_a_producer_that_reports_no_failure_is_a_violation_and_no_error_of_the_journal():
-    cluster = start_cluster("orders", bug="failures_not_reported", producer_settings={"retries": 0})
+    cluster = start_cluster("orders", bug="failures_not_reported", producer_settings=SINGLE_RECORDS | {"retries": 0})
     cluster.send(wait=False)
     cluster.hold("Produce")
     cluster.run_for(400)
@@ -288,7 +291,7 @@ def test_a_log_of_a_coordinator_has_no_messages():
 
 def test_an_except_clause_does_not_shorten_a_wait():
     settings = {"session_timeout_ms": 6000}
-    with start_cluster("orders", members=2, instance_ids=(0, 1), group_settings=settings) as cluster:
+    with start_cluster("orders", members=2, instance_ids=(0, 1), group_settings=ASSIGNS_AT_ONCE | settings) as cluster:
         cluster.apply(Kill(next(filter(cluster.owned_by, cluster.members))))
         try:
             cluster.wait_for_rebalance()

@@ -3,8 +3,9 @@
 import pytest
 
 from logproof.simulator import Error, Kill, Topic, start_cluster
+from tests.usual_settings import EARLIEST, KIP_848
 
-BY_HAND = {"by_hand": True, "consumers": 0, "consumer_settings": {"enable.auto.commit": False}}
+BY_HAND = {"by_hand": True, "consumers": 0, "consumer_settings": KIP_848 | {"enable.auto.commit": False}}
 versions = pytest.mark.parametrize("version", [1, 2])
 
 
@@ -218,7 +219,7 @@ def test_after_another_error_a_producer_can_at_most_abort(version, api, error, i
 @pytest.mark.parametrize("level", ["read_committed", pytest.param("read_uncommitted", marks=pytest.mark.deep)])
 def test_consumers_read_the_transactions_of_any_topic(version, protocol, level):
     topics = "orders", Topic("audit", partitions=2)
-    options = {"members": 1, "protocol": protocol, "consumer_settings": {"isolation.level": level}}
+    options = {"members": 1, "protocol": protocol, "consumer_settings": EARLIEST | {"isolation.level": level}}
     with start(version, topics=topics, **options) as cluster:
         (producer,), readers = cluster.transactional_producers, (*cluster.consumers, *cluster.members)
         begin(cluster, producer)
@@ -301,8 +302,6 @@ def test_the_timeout_of_transactions_is_checked():
     for value, problem in (0, "at least 1"), (900_001, "at most 900000"), ("soon", "must be"):
         with pytest.raises(ValueError, match=f"transaction.timeout.ms={value!r}: .*{problem}"):
             start(2, producer_settings={"transaction.timeout.ms": value})
-    with pytest.warns(UserWarning, match="no effect in a scenario: transaction.timeout.ms"):
-        start_cluster(producer_settings={"transaction.timeout.ms": 60_000})
 
 
 @pytest.mark.deep

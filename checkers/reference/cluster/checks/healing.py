@@ -86,7 +86,7 @@ class ClusterHealing:
             )
         pending = self.peek(()) if run.is_unconverged else None
         if pending is not None and pending.guarantee in convergence.REMOVALS_OF_OFFSETS:
-            yield 'Offsets are removed sooner with broker_settings={"offsets.retention.check.interval.ms": 100}.'
+            yield 'Offsets are removed sooner with group_settings={"offsets.retention.check.interval.ms": 100}.'
 
     def lose_members(self) -> None:
         """In each larger group, one consumer never comes back, so that others must get its partitions."""

@@ -167,7 +167,8 @@ class Waits(Check):
             replicas = self.run.cluster.brokers[broker].replicas
             parts = zip(request.partitions, response.partitions, strict=True)
             is_idle = all(is_at_the_end(replicas, request, part, result) for part, result in parts)
-            limit_ms = request.max_wait_ms // SLACK  # the setting is a maximum, but a consumer must not spin
+            # The setting is a maximum, but a consumer must not spin unless it asks for that.
+            limit_ms = request.max_wait_ms // SLACK if request.min_bytes else 0
         else:
             return
         waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - arrived_ms
@@ -209,6 +210,8 @@ class Waits(Check):
             request, _ = self.calls.get((broker, request_id), (None, 0))
             replicas = parked.replicas
             if isinstance(request, protocol.FetchRequest):
+                if request.min_bytes > 1:  # it may wait although there are records
+                    continue
                 for replica, part in zip(replicas, request.partitions, strict=True):
                     if NOTHING_DUE_WAITS.fails_if(has_news(replica, part, is_read_committed=request.is_read_committed)):
                         self.report(

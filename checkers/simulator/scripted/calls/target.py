@@ -7,6 +7,7 @@ from typing import Final
 
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scripted.settings.configured import Configuration
 
 RETRY_MS: Final = 10
 
@@ -15,6 +16,7 @@ class Target(ABC):
     """The reference, or Apache Kafka."""
 
     wait_ms: int
+    _configuration = Configuration()
 
     @property
     @abstractmethod
@@ -46,6 +48,9 @@ class Target(ABC):
     @abstractmethod
     def _require_partition(self, name: str) -> None:
         """Raises ValueError unless consumers can read a partition, such as "orders-0"."""
+
+    def _describe_defaults(self) -> list[str]:
+        return self._configuration.describe_differences(self._names.system)
 
     def _ask_until_answered[T](self, ask: Callable[[], T | None], whom: str, pause_ms: int = RETRY_MS) -> T:
         """`ask` returns None if there is no answer yet. Raises TimeoutError."""

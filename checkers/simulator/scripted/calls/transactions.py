@@ -2,6 +2,7 @@
 
 from abc import abstractmethod
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
 from typing import Any, Final, Literal, NamedTuple
@@ -46,12 +47,18 @@ def with_transactional_producers(system: System, ids: object) -> System:
 class Transactions(Consumers):
     """The calls of `Producer` for transactions. Each returns Error.NONE, or the error of Kafka's exception.
 
-    After an error, a producer can only abort. After PRODUCER_FENCED, only `init_transactions` helps.
+    After an error, a producer can only abort. After PRODUCER_FENCED, only `init_transactions` helps. A call that takes
+    longer than a given max.block.ms returns REQUEST_TIMED_OUT and goes on. The same call then waits for it again.
     """
 
     @cached_property
     def _transaction_calls(self) -> list[Call]:
         return []
+
+    @cached_property
+    def _timed_out_calls(self) -> dict[int, Call]:
+        """By their producers."""
+        return {}
 
     @property
     def transactional_producers(self) -> list[int]:
@@ -177,6 +184,12 @@ class Transactions(Consumers):
             raise ValueError(f"producer {producer} {problem} first")
 
     def _begin(self, producer: int, verb: Verb, **fields: Any) -> Call:
+        if (earlier := self._timed_out_calls.get(producer)) is not None:
+            if verb not in (earlier.verb, "init"):
+                raise ImpossibleStep(f"{NAMES[earlier.verb]} of producer {producer} has timed out; repeat that call")
+            del self._timed_out_calls[producer]
+            if verb == earlier.verb and not self._has_restarted(producer):
+                return earlier
         self._require_turn(producer, verb)
         call = Call(len(self._transaction_calls), producer, verb, **fields)
         self.note(f"the test: {NAMES[verb]}({', '.join(map(str, (producer, *fields.values())))})")
@@ -185,7 +198,16 @@ class Transactions(Consumers):
         return call
 
     def _wait_for(self, call: Call) -> Error:
-        self.run_until(lambda: self._result_of(call) is not None)
+        limit = self._configuration.given.get("producer", "max.block.ms")
+        if limit is None or call.verb in ("begin", "send"):
+            self.run_until(lambda: self._result_of(call) is not None)
+        else:
+            self._timed_out_calls.pop(call.producer, None)
+            with suppress(TimeoutError):
+                self.run_until(lambda: self._result_of(call) is not None, limit.value)
+            if self._result_of(call) is None:
+                self._timed_out_calls[call.producer] = call
+                return Error.REQUEST_TIMED_OUT
         result = self._result_of(call)
         assert result is not None
         return result

@@ -2,6 +2,7 @@ package logproof.clients;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Properties;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
@@ -11,12 +12,19 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /** What all workloads with a producer do. The value of a record is its name, and some spaces. */
 abstract class Writer extends Workload {
     private static final int TOO_LARGE_BYTES = 5000, PADDING_BYTES_MAX = 60;
+    private static final String OF_PRODUCER = "workload.producer.";
 
     KafkaProducer<String, String> producer;
     private int sent;
 
     void openProducer() {
-        producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+        var own = (Properties) settings.clone(); // a pipeline's consumer has some of the same names
+        for (String name : settings.stringPropertyNames()) {
+            if (name.startsWith(OF_PRODUCER)) {
+                own.put(name.substring(OF_PRODUCER.length()), settings.get(name));
+            }
+        }
+        producer = new KafkaProducer<>(own, new StringSerializer(), new StringSerializer());
         emit("opens");
     }
 

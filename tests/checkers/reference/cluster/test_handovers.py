@@ -7,12 +7,13 @@ from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Generations
 from logproof.model.protocol import LEAVES_FOR_A_WHILE
 from logproof.simulator import CloseConsumer, Kill, Topic, start_cluster
+from tests.usual_settings import ASSIGNS_AT_ONCE
 
 TOPIC = Topic("orders", partitions=2, replicas=(0, 1, 2), min_insync_replicas=2)
 
 
 def hand_over_while_the_last_commit_is_lost():
-    cluster = start_cluster(TOPIC, members=2, group_settings={"auto_commit_interval_ms": 5000})
+    cluster = start_cluster(TOPIC, members=2, group_settings=ASSIGNS_AT_ONCE | {"auto_commit_interval_ms": 5000})
     owner, other = cluster.members
     cluster.apply(Kill(other, duration_ms=700))
     cluster.run_until(lambda: len(cluster.owned_by(owner)) == 2)
@@ -66,7 +67,7 @@ def remove_static_members_that_miss_a_rebalance(monkeypatch):
 def restart_within_the_session(protocol):
     """The rebalance for the newcomer times out before the session does."""
     timeouts = {"session_timeout_ms": 2000, "max_poll_interval_ms": 400}
-    options = {"members": 3, "late_members": 1, "instance_ids": (0, 1, 2), "group_settings": timeouts}
+    options = {"members": 3, "late_members": 1, "instance_ids": (0, 1, 2), "group_settings": ASSIGNS_AT_ONCE | timeouts}
     cluster = start_cluster(TOPIC, protocol=protocol, **options)
     first, _, newcomer = cluster.members
     cluster.run_for(300)

@@ -15,6 +15,7 @@ from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.protocol import OffsetCommitResponse, OffsetFetchResponse
 from logproof.simulator import CloseConsumer, start_cluster
 from tests.checkers.reference.cluster.test_offset_specs import run_groups
+from tests.usual_settings import ASSIGNS_AT_ONCE, KIP_848
 
 
 def checker_of(cluster, spec):
@@ -37,7 +38,7 @@ def test_a_replaced_coordinator_answers_only_without_marks(has_marks, answers):
 
 
 def test_an_admin_client_gets_its_offsets_with_marks():
-    with start_cluster(members=1, group_settings={"offset_fetch_waits_for_mark": True}) as cluster:
+    with start_cluster(members=1, group_settings=ASSIGNS_AT_ONCE | {"offset_fetch_waits_for_mark": True}) as cluster:
         cluster.send()
         cluster.run_until(lambda: cluster.fetch_offsets() == {"orders-0": 1})
 
@@ -63,7 +64,7 @@ def test_a_response_may_wait_behind_the_acknowledgement_of_a_later_commit(monkey
         return take_responses(self)
 
     checks = {"offsets_check_interval_ms": 20, "commits_old_positions": False, "auto_commit_interval_ms": 20}
-    with start_cluster(members=1, group_settings=checks) as cluster:
+    with start_cluster(members=1, group_settings=ASSIGNS_AT_ONCE | checks) as cluster:
         cluster.run_for(100)
         monkeypatch.setattr(Coordinator, "take_responses", hold_offsets_until_a_commit)
         cluster.run_until(lambda: held)
@@ -73,7 +74,9 @@ def test_a_response_may_wait_behind_the_acknowledgement_of_a_later_commit(monkey
 
 
 def test_a_reset_to_latest_without_a_committed_offset_excuses_the_records_that_it_passes():
-    with start_cluster(members=1, late_members=1, consumer_settings={"auto.offset.reset": "latest"}) as cluster:
+    with start_cluster(
+        members=1, late_members=1, consumer_settings=KIP_848 | {"auto.offset.reset": "latest"}
+    ) as cluster:
         cluster.send()
         cluster.start_member(cluster.members[0])
         cluster.run_for(300)
@@ -83,7 +86,9 @@ def test_a_reset_to_latest_without_a_committed_offset_excuses_the_records_that_i
 
 def test_a_position_from_a_seek_that_the_leader_refuses_is_a_cause():
     settings = {"auto.offset.reset": "latest", "enable.auto.commit": False}
-    with start_cluster(members=2, late_members=1, consumers=0, by_hand=True, consumer_settings=settings) as cluster:
+    with start_cluster(
+        members=2, late_members=1, consumers=0, by_hand=True, consumer_settings=KIP_848 | settings
+    ) as cluster:
         first, second = cluster.members
         cluster.run_for(100)
         cluster.seek(first, "orders-0", 1)
@@ -100,7 +105,7 @@ def test_a_position_from_a_seek_that_the_leader_refuses_is_a_cause():
 
 
 def test_a_reset_without_a_cause_is_refused(monkeypatch):
-    cluster = start_cluster(members=1, consumers=0, consumer_settings={"auto.offset.reset": "latest"})
+    cluster = start_cluster(members=1, consumers=0, consumer_settings=KIP_848 | {"auto.offset.reset": "latest"})
     cluster.run_for(100)
     cluster.send()
     cluster.run_until(lambda: cluster.messages.processed)

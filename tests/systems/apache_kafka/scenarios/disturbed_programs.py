@@ -14,6 +14,7 @@ from pathlib import Path
 from logproof import simulator
 from logproof.simulator import Leader
 from tests.systems.apache_kafka.scenarios.drawn_programs import COMMIT_MS, FOR_GOOD_MS, LONG_MS, Player, Programs
+from tests.usual_settings import SAFE_BROKERS, SINGLE_RECORDS
 
 STEP_MS = 70
 """Each member has sent a heartbeat by then."""
@@ -140,8 +141,8 @@ class DisturbedPlayer(Player):
     def options_for(self, setup):
         options = super().options_for(setup)
         disturbance = options.pop("disturbance")
-        brokers = options["broker_settings"] = {}
-        producers = options["producer_settings"] = {"delivery.timeout.ms": 10 * PATIENT_MS}
+        brokers = options["broker_settings"] = dict(SAFE_BROKERS)
+        producers = options["producer_settings"] = SINGLE_RECORDS | {"delivery.timeout.ms": 10 * PATIENT_MS}
         group = options.get("group_settings", {})
         group |= {"session.timeout.ms": PATIENT_MS, "max.poll.interval.ms": 2 * PATIENT_MS}
         if disturbance in ("rebalance", "held_message"):

@@ -18,6 +18,7 @@ from typing import NamedTuple
 from logproof import simulator
 from logproof.simulator import Coordinator, Leader, Topic, start_cluster
 from logproof.systems.apache_kafka.scenarios.settings import SCALE
+from tests.usual_settings import ASSIGNS_AT_ONCE, EARLIEST
 
 KAFKA = "4.4.0"
 BROKERS = range(3)
@@ -94,7 +95,7 @@ class Player:
 
     def __init__(self, setup, kafka):
         options = self.options_for(dict(setup))
-        topic = Topic("orders", partitions=options.pop("partitions"), replicas=tuple(BROKERS), min_insync_replicas=2)
+        topic = Topic("orders", partitions=options.pop("partitions"), replicas=tuple(BROKERS))
         self.cluster = start_cluster(topic, kafka=kafka, corrected=False, **options)
         self.setup = setup
         self.kafka = kafka
@@ -104,10 +105,10 @@ class Player:
         self.failed_brokers = set()
 
     def options_for(self, setup):
-        settings = {"consumer_settings": {"metadata.max.age.ms": 100}}
+        settings = {"consumer_settings": EARLIEST | {"metadata.max.age.ms": 100}}
         if setup["members"]:
             settings["consumer_settings"]["enable.auto.commit"] = not setup["by_hand"]
-            settings["group_settings"] = {"offsets.retention.check.interval.ms": 100}
+            settings["group_settings"] = ASSIGNS_AT_ONCE | {"offsets.retention.check.interval.ms": 100}
         return setup | settings
 
     def member(self, index, *, owns=True):

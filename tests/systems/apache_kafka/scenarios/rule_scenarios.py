@@ -27,6 +27,7 @@ from logproof.simulator import (
 from tests.checkers.simulator import test_consumer_threads as threads
 from tests.systems.apache_kafka.scenarios import test_findings as findings
 from tests.systems.apache_kafka.scenarios.drawn_programs import FOR_GOOD_MS, KAFKA
+from tests.usual_settings import ASSIGNS_AT_ONCE, EARLIEST, KIP_848, SAFE_BROKERS, SINGLE_RECORDS
 
 ANSWERS = Path(__file__).with_suffix(".json")
 TWO = Topic("orders", partitions=2)
@@ -51,7 +52,7 @@ def outcome_of_sends(cluster):
 def overtake(in_doubt, later):
     """The old leader's responses are lost, and the new one gets later batches. The first batch expires alone."""
     settings = {"metadata.max.age.ms": 30, "request.timeout.ms": 500, "delivery.timeout.ms": 800}
-    with start_cluster("orders", consumers=0, producer_settings=settings) as cluster:
+    with start_cluster("orders", consumers=0, producer_settings=SINGLE_RECORDS | settings) as cluster:
         cluster.send()
         lose_responses(cluster)
         cluster.send(wait=False)
@@ -77,7 +78,7 @@ def batch_behind_an_expired_one(*, is_control):
 def renumbered_batch(*, is_control):
     """In the control, the producer wakes up while message 1 still has time."""
     settings = {"request.timeout.ms": 300, "delivery.timeout.ms": 400}
-    with start_cluster("orders", consumers=0, producer_settings=settings) as cluster:
+    with start_cluster("orders", consumers=0, producer_settings=SINGLE_RECORDS | settings) as cluster:
         cluster.send()
         lose_responses(cluster, 250)
         cluster.send(wait=False)
@@ -90,7 +91,9 @@ def renumbered_batch(*, is_control):
 
 def held_batch(*, is_control):
     """Two more batches follow one that is held. In the control, the response to that batch is held."""
-    with start_cluster("orders", consumers=0, producer_settings={"request.timeout.ms": 500}) as cluster:
+    with start_cluster(
+        "orders", consumers=0, producer_settings=SINGLE_RECORDS | {"request.timeout.ms": 500}
+    ) as cluster:
         cluster.send()
         cluster.send(wait=False)
         held = cluster.hold("Produce", response=is_control)
@@ -106,7 +109,7 @@ def held_batch(*, is_control):
 def closed_connection(*, is_control):
     """The producer gives up a held batch, and repeats it and the next one. In the control, it is idempotent."""
     settings = {"enable.idempotence": is_control}
-    with start_cluster("orders", consumers=0, producer_settings=settings) as cluster:
+    with start_cluster("orders", consumers=0, producer_settings=SINGLE_RECORDS | settings) as cluster:
         cluster.send()
         cluster.send(wait=False)
         held = cluster.hold("Produce")
@@ -136,7 +139,7 @@ def stale_buffer(*, is_control):
     """In the control, the member has emptied its buffer before the election."""
     topic = Topic("orders", replicas=(0, 1), min_insync_replicas=1, unclean_leader_election_enable=True)
     settings = NO_COMMITS | {"max.poll.records": 2, "metadata.max.age.ms": 50}
-    options = {"protocol": "eager", "consumer_settings": settings, **BY_HAND}
+    options = {"protocol": "eager", "consumer_settings": EARLIEST | settings, **BY_HAND}
     with start_cluster(topic, members=1, late_members=1, **options) as cluster:
         (member,) = cluster.members
         cluster.apply(ElectLeader(Coordinator("g"), broker=2))
@@ -184,7 +187,9 @@ def early_auto_commit(*, is_control):
     """The member dies in the middle of the work on a poll. The control has the classic protocol."""
     settings = {"max.poll.records": 1, "processing_ms": 150}
     protocol = "eager" if is_control else "consumer"
-    with start_cluster(members=1, late_members=1, consumers=0, protocol=protocol, group_settings=settings) as cluster:
+    with start_cluster(
+        members=1, late_members=1, consumers=0, protocol=protocol, group_settings=ASSIGNS_AT_ONCE | settings
+    ) as cluster:
         (member,) = cluster.members
         cluster.send(4)
         cluster.start_member(member)
@@ -198,7 +203,7 @@ def commit_without_backlog(*, is_control):
     """The member dies in the work on a record for which it has waited. The control has the classic protocol."""
     settings = {"processing_ms": 150}
     protocol = "eager" if is_control else "consumer"
-    with start_cluster(members=1, consumers=0, protocol=protocol, group_settings=settings) as cluster:
+    with start_cluster(members=1, consumers=0, protocol=protocol, group_settings=ASSIGNS_AT_ONCE | settings) as cluster:
         (member,) = cluster.members
         cluster.run_for(200)
         cluster.send()
@@ -234,7 +239,7 @@ def polls_of_several_partitions(*, is_control):
     """The limit of a poll is for all its partitions together. In the control, it is not reached."""
     settings = NO_COMMITS | {"max.poll.records": 6 if is_control else 4}
     topic = Topic("orders", partitions=3)
-    with start_cluster(topic, members=1, consumer_settings=settings, **BY_HAND) as cluster:
+    with start_cluster(topic, members=1, consumer_settings=KIP_848 | settings, **BY_HAND) as cluster:
         cluster.send(6)
         cluster.run_for(20)
         yield "sizes", [len(cluster.poll(cluster.members[0])) for _ in range(2)]
@@ -243,7 +248,9 @@ def polls_of_several_partitions(*, is_control):
 def short_backlog(*, is_control):
     """Some polls of eight backlogs commit early, and their records are then processed. The control is classic."""
     protocol = "eager" if is_control else "consumer"
-    with start_cluster(members=1, consumers=0, protocol=protocol, group_settings={"max.poll.records": 1}) as cluster:
+    with start_cluster(
+        members=1, consumers=0, protocol=protocol, group_settings=ASSIGNS_AT_ONCE | {"max.poll.records": 1}
+    ) as cluster:
         for _ in range(8):
             cluster.send(3)
             cluster.run_for(110)
@@ -253,7 +260,7 @@ def short_backlog(*, is_control):
 def slow_polls(partitions, protocol):
     """The time of two polls is beyond the limit, and that of one is not."""
     settings = {"max.poll.records": 2, "processing_ms": 200, "max.poll.interval.ms": 300}
-    options = {"protocol": protocol, "group_settings": settings, "consumers": 0}
+    options = {"protocol": protocol, "group_settings": ASSIGNS_AT_ONCE | settings, "consumers": 0}
     topic = Topic("orders", partitions=partitions, replicas=(0, 1, 2))
     with start_cluster(topic, members=1, late_members=1, **options) as cluster:
         for index in range(partitions):
@@ -281,7 +288,7 @@ def uncommitted_handover(*, is_control):
     """In the control, a listener commits."""
     settings = {"auto.commit.interval.ms": 2000}
     with start_cluster(
-        TWO, members=2, late_members=1, protocol="cooperative", consumer_settings=settings, **BY_HAND
+        TWO, members=2, late_members=1, protocol="cooperative", consumer_settings=EARLIEST | settings, **BY_HAND
     ) as cluster:
         first, second = cluster.members
         if is_control:
@@ -300,7 +307,11 @@ def uncommitted_handover(*, is_control):
 def held_commit(*, is_control):
     """The other member closes while a commit is held. In the control, that commit has arrived."""
     settings = NO_COMMITS | {"session.timeout.ms": 2000, "request.timeout.ms": 2000}
-    options = {"group_settings": settings, "consumer_settings": {"request.timeout.ms": 2000}, **BY_HAND}
+    options = {
+        "group_settings": ASSIGNS_AT_ONCE | settings,
+        "consumer_settings": EARLIEST | {"request.timeout.ms": 2000},
+        **BY_HAND,
+    }
     with start_cluster(TWO, members=2, protocol="cooperative", **options) as cluster:
         first, second = cluster.members
         cluster.commit(first, dict.fromkeys(cluster.owned_by(first), 0), wait=False)
@@ -319,7 +330,11 @@ def held_commit(*, is_control):
 def held_commit_response(*, is_control):
     """The same with the response to the commit. The response to the next heartbeat waits behind it."""
     settings = NO_COMMITS | {"session.timeout.ms": 2000, "request.timeout.ms": 2000}
-    options = {"group_settings": settings, "consumer_settings": {"request.timeout.ms": 2000}, **BY_HAND}
+    options = {
+        "group_settings": ASSIGNS_AT_ONCE | settings,
+        "consumer_settings": KIP_848 | {"request.timeout.ms": 2000},
+        **BY_HAND,
+    }
     with start_cluster(TWO, members=2, **options) as cluster:
         first, second = cluster.members
         cluster.commit(first, dict.fromkeys(cluster.owned_by(first), 0), wait=False)
@@ -338,7 +353,7 @@ def held_commit_response(*, is_control):
 def missed_generation(*, is_control):
     """In the control, the members are not static."""
     settings = NO_COMMITS | {"session.timeout.ms": 2000, "max.poll.interval.ms": 200, "request.timeout.ms": 1000}
-    options = {"instance_ids": () if is_control else (0, 1), "group_settings": settings, **BY_HAND}
+    options = {"instance_ids": () if is_control else (0, 1), "group_settings": ASSIGNS_AT_ONCE | settings, **BY_HAND}
     with start_cluster(TWO, members=2, late_members=1, protocol="cooperative", **options) as cluster:
         first, second = cluster.members
         cluster.start_member(second)
@@ -369,7 +384,10 @@ def abandoned_partition(*, is_control):
 def untaken_partition(*, is_control):
     """A stalled member is to take a partition, and misses its revocation. In the control, its heartbeat is not full."""
     settings = dict.fromkeys(("max.poll.interval.ms", "session.timeout.ms", "request.timeout.ms"), 1000)
-    options = {"group_settings": settings, "consumer_settings": {"request.timeout.ms": 1000}}
+    options = {
+        "group_settings": ASSIGNS_AT_ONCE | settings,
+        "consumer_settings": KIP_848 | {"request.timeout.ms": 1000},
+    }
     subscriptions = ["a"], ["a", "b"], ["a"]
     with start_cluster("a", "b", members=3, late_members=1, subscriptions=subscriptions, **options) as cluster:
         first, slow, last = cluster.members
@@ -391,7 +409,9 @@ def untaken_partition(*, is_control):
 def outage_of_all_brokers(*, is_control):
     """The session outlasts the outage. In the control, the member does not bootstrap again."""
     settings = {"session.timeout.ms": 3000, "metadata.recovery.strategy": "none" if is_control else "rebootstrap"}
-    with start_cluster("orders", members=1, consumers=0, protocol="eager", consumer_settings=settings) as cluster:
+    with start_cluster(
+        "orders", members=1, consumers=0, protocol="eager", consumer_settings=EARLIEST | settings
+    ) as cluster:
         cluster.run_for(100)
         cluster.apply(Stop((0, 1, 2), duration_ms=300))
         cluster.run_for(1200)
@@ -400,7 +420,12 @@ def outage_of_all_brokers(*, is_control):
 
 def dropped_topic(*, is_control):
     """The listener commits a record of the topic that the member drops. In the control, it keeps that topic."""
-    options = {"protocol": "cooperative", "subscriptions": (["a"],), "consumer_settings": NO_COMMITS, **BY_HAND}
+    options = {
+        "protocol": "cooperative",
+        "subscriptions": (["a"],),
+        "consumer_settings": EARLIEST | NO_COMMITS,
+        **BY_HAND,
+    }
     with start_cluster("a", "b", members=1, **options) as cluster:
         (member,) = cluster.members
         cluster.commit_on_revocation(member)
@@ -414,7 +439,7 @@ def dropped_topic(*, is_control):
 
 def inherited_commit(*, is_control):
     """In the control, the members are not static."""
-    options = {"instance_ids": () if is_control else (0, 0), "consumer_settings": NO_COMMITS, **BY_HAND}
+    options = {"instance_ids": () if is_control else (0, 0), "consumer_settings": KIP_848 | NO_COMMITS, **BY_HAND}
     with start_cluster("orders", members=2, late_members=1, **options) as cluster:
         first, second = cluster.members
         cluster.send(3)
@@ -438,8 +463,8 @@ def inherited_commit(*, is_control):
 
 def kept_epoch(*, is_control):
     """A member drops a topic within the assignment interval. In the control, it does so afterwards."""
-    options = {"subscriptions": (["a", "b"], ["a"]), "consumer_settings": NO_COMMITS, **BY_HAND}
-    options["broker_settings"] = {"group.consumer.assignment.interval.ms": 100 if is_control else 500}
+    options = {"subscriptions": (["a", "b"], ["a"]), "consumer_settings": KIP_848 | NO_COMMITS, **BY_HAND}
+    options["broker_settings"] = SAFE_BROKERS | {"group.consumer.assignment.interval.ms": 100 if is_control else 500}
     with start_cluster("a", "b", members=2, late_members=1, **options) as cluster:
         first, second = cluster.members
         cluster.commit(first, {"a-0": 0}, wait=False)
@@ -457,8 +482,8 @@ def kept_epoch(*, is_control):
 
 def rejoined_epoch(*, is_control):
     """A member is removed and joins again, both within the assignment interval. The control has no interval."""
-    options = {"subscriptions": (["a", "b"], ["a"]), "consumer_settings": NO_COMMITS, **BY_HAND}
-    options["broker_settings"] = {"group.consumer.assignment.interval.ms": 0 if is_control else 1200}
+    options = {"subscriptions": (["a", "b"], ["a"]), "consumer_settings": KIP_848 | NO_COMMITS, **BY_HAND}
+    options["broker_settings"] = SAFE_BROKERS | {"group.consumer.assignment.interval.ms": 0 if is_control else 1200}
     with start_cluster("a", "b", members=2, late_members=1, **options) as cluster:
         first, second = cluster.members
         cluster.commit(first, {"a-0": 0}, wait=False)
@@ -478,7 +503,9 @@ def expired_offsets(*, is_control):
     settings = {"offsets_retention_ms": 6000, "offsets.retention.check.interval.ms": 100}
     settings |= NO_COMMITS | {"heartbeat.interval.ms": 200, "session.timeout.ms": 1000}
     protocol = "eager" if is_control else "consumer"
-    with start_cluster(brokers=1, members=1, protocol=protocol, group_settings=settings, **BY_HAND) as cluster:
+    with start_cluster(
+        brokers=1, members=1, protocol=protocol, group_settings=ASSIGNS_AT_ONCE | settings, **BY_HAND
+    ) as cluster:
         (member,) = cluster.members
         cluster.send()
         cluster.poll(member)
@@ -500,7 +527,10 @@ def full_group(*, is_control):
 
 def second_join(*, is_control):
     """A member misses the response to its joining. In the control, it is not static."""
-    options = {"instance_ids": () if is_control else [0], "group_settings": {"session.timeout.ms": 1000}}
+    options = {
+        "instance_ids": () if is_control else [0],
+        "group_settings": ASSIGNS_AT_ONCE | {"session.timeout.ms": 1000},
+    }
     with start_cluster(members=1, late_members=1, consumers=0, **options) as cluster:
         cluster.start_member(cluster.members[0])
         cluster.hold("ConsumerGroupHeartbeat", response=True)

@@ -34,6 +34,7 @@ from logproof.systems.apache_kafka.scenarios.stage import Stage
 from logproof.systems.kafka_install import java
 from tests.checkers.simulator import test_scripted
 from tests.systems.apache_kafka.classes.agent import fetch_jar
+from tests.usual_settings import EARLIEST
 
 pytestmark = [pytest.mark.real, pytest.mark.usefixtures("on_kafka")]
 
@@ -136,7 +137,7 @@ def test_a_cancelled_reassignment_does_not_complete(on_kafka, is_on_kafka):
 def calls_by_hand(protocol):
     settings = {"enable.auto.commit": False, "max.poll.records": 2}
     options = {"members": 2, "late_members": 1, "by_hand": True, "protocol": protocol}
-    with start_cluster("orders", consumer_settings=settings, **options) as cluster:
+    with start_cluster("orders", consumer_settings=EARLIEST | settings, **options) as cluster:
         first, second = cluster.members
         cluster.send(5)
         seen = [cluster.poll(cluster.consumers[0]), cluster.poll(first), cluster.commit(first), cluster.poll(first)]
@@ -224,7 +225,7 @@ def test_a_retention_that_the_judge_would_not_know_skips_the_test():
 @pytest.mark.parametrize(("level", "verdict"), [("read_committed", "violated"), ("read_uncommitted", "holds")])
 def test_the_judge_notices_a_consumer_that_gets_an_aborted_record(level, verdict):
     """With read_committed, the test itself reports the record, as a broken broker would return it."""
-    cluster = start_cluster(transactional_producers=["a"], consumer_settings={"isolation.level": level})
+    cluster = start_cluster(transactional_producers=["a"], consumer_settings=EARLIEST | {"isolation.level": level})
     (producer,), (consumer,) = cluster.transactional_producers, cluster.consumers
     cluster.init_transactions(producer)
     cluster.begin_transaction(producer)

@@ -31,6 +31,7 @@ from logproof.systems.apache_kafka.classes.build import find_build
 from logproof.systems.apache_kafka.scenarios.stage import stage_for
 from tests.guarantees.scenarios import GroupKind
 from tests.guarantees.test_scenarios import SCENARIOS
+from tests.usual_settings import SAFE_BROKERS
 
 pytestmark = pytest.mark.ignores_notes
 LEADER = Leader("orders")
@@ -122,7 +123,9 @@ def removed_replica(*, is_control):
 
 def skipped_marker(*, is_control):
     """In the control, the outputs have a leader when the transaction commits."""
-    with start_cluster(brokers=4, consumers=0, transactions=2, broker_settings=SHORT_SESSIONS) as cluster:
+    with start_cluster(
+        brokers=4, consumers=0, transactions=2, broker_settings=SAFE_BROKERS | SHORT_SESSIONS
+    ) as cluster:
         cluster.apply(MoveReplicas(OUTPUTS, replicas=(3,)))
         cluster.run_until(lambda: cluster.partition("out").isr == {3})
         cluster.send()

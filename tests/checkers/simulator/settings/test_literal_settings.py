@@ -2,14 +2,13 @@
 
 import pytest
 
-from logproof.checkers.simulator.clusters import cluster_with
-from logproof.checkers.simulator.scripted.settings import with_settings
 from logproof.simulator import start_cluster
+from tests.checkers.simulator.settings.systems import system_of
 
 
 def test_a_slow_member_keeps_its_max_poll_interval():
-    usual = cluster_with("orders", members=1)
-    (group,) = with_settings(usual, {"group": {"processing_ms": 1_000_000}}).cluster.groups
+    usual = system_of(members=1)
+    (group,) = system_of(members=1, group_settings={"processing_ms": 1_000_000}).cluster.groups
     assert group.max_poll_interval_ms == usual.cluster.groups[0].max_poll_interval_ms < group.processing_ms
 
 
@@ -28,7 +27,7 @@ def test_what_kafka_refuses_is_refused_under_each_name(settings, error):
 
 
 def test_no_retries_turn_idempotence_off():
-    (producer,) = with_settings(cluster_with("orders"), {"producer": {"retries": 0}}).producers
+    (producer,) = system_of(producer_settings={"retries": 0}).producers
     assert (producer.retries, producer.enable_idempotence) == (0, False)
 
 
