@@ -206,8 +206,8 @@ class Deployment:
             self.applications,
             observer.observe_transactions(),
             observer.observe_group(group_id),
-            self.system.producer_of_transactions,
-            self.system.consumer_of_processors,
+            producer_settings=self.system.producer_of_transactions,
+            consumer_settings=self.system.consumer_of_processors,
         )
         self.supervisor = supervisor
         names = self.system.processors

@@ -13,9 +13,9 @@ Left out: API versions, throttling, fetch sessions, protocols to vote for.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import astuple, dataclass, fields
 from enum import IntEnum
-from typing import Final, NamedTuple, Self
+from typing import Any, Final, NamedTuple, Self
 
 from msgspec import Struct
 
@@ -165,10 +165,11 @@ class KnowsItsArguments:
 
     def chosen_fields(self) -> set[str]:
         """The fields that were passed. `replace` passes all of them, so in a copy only those without their default."""
-        declared = fields(self)  # type: ignore[arg-type]
+        instance: Any = self
+        declared = fields(instance)
         count, names = self._arguments
         passed = {one.name for one in declared[:count]} | set(names)
-        changed = {one.name for one in declared if getattr(self, one.name) != one.default}
+        changed = {one.name for one, value in zip(declared, astuple(instance), strict=True) if value != one.default}
         return changed if len(passed) == len(declared) else passed | changed
 
 

@@ -85,7 +85,7 @@ def test_a_trace_is_checked_and_not_believed(saved: Path, tmp_path: Path) -> Non
         (("trace", "bounds", "log_size"), 10**9, "trace.bounds.log_size = 1000000000: must be from 1 to 4096"),
         (("trace", "subject"), "own.py:SPEC", "must be one of whole_replication, quorum"),
         (("trace", "steps", 0, "action"), "vote", "trace.steps[0].action = vote: "),
-        (("version",), 7, "version = 7: a newer logproof has written this file"),
+        (("version",), 8, "version = 8: a newer logproof has written this file"),
     ],
 )
 def test_damaged_evidence_is_refused(

@@ -133,7 +133,7 @@ def test_a_tests_own_words_are_saved_and_stay_text(tmp_path):
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"version": 4}, "a newer logproof"),
+        ({"version": 5}, "a newer logproof"),
         ({"events": [{"event": "poll", "client": 999, "at": 0}]}, "events[0]"),
         ({"calls": [{"at": 0}]}, "calls[0]"),
         ({"failure": 5}, "failure"),

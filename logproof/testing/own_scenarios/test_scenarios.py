@@ -10,7 +10,8 @@ ACKS = 1  # with "all", every test passes
 
 
 def test_the_next_owner_repeats_what_was_not_committed():
-    settings = {"enable.auto.commit": False, "max.poll.records": 2, "auto.offset.reset": "earliest"}
+    settings = {"enable.auto.commit": False, "max.poll.records": 2}
+    settings |= {"auto.offset.reset": "earliest", "group.protocol": "consumer"}
     with start_cluster("orders", members=2, late_members=1, by_hand=True, consumer_settings=settings) as cluster:
         first, second = cluster.members
         cluster.send(4)

@@ -194,7 +194,8 @@ def of_consumer(consumer: ConsumerSettings) -> Properties:
 
 def of_member(group: GroupSettings) -> Properties:
     names = ["max_poll_interval_ms", "max_poll_records", "auto_commit_interval_ms", "request_timeout_ms"]
-    names += ["retry_backoff_ms"] if group.retry_backoff_ms != USUAL.cluster.groups[0].retry_backoff_ms else []
+    if group.retry_backoff_ms != USUAL.cluster.groups[0].retry_backoff_ms:
+        names.append("retry_backoff_ms")
     sessions = "session_timeout_ms", "heartbeat_interval_ms"
     of_commits = "enable_auto_commit", "commits_old_positions", "commits_before_processing"
     of_brokers = "group_max_size", "group_initial_rebalance_delay_ms", "offsets_retention_ms", "assignment_interval_ms"

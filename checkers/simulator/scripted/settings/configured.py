@@ -83,6 +83,8 @@ class Configuration:
         usual = [one for one in own if "min_insync_replicas" not in chosen.get(one.name, ())]
         if usual and not self.given.get("topic", "min.insync.replicas"):
             yield "broker", "min.insync.replicas", usual[0].min_insync_replicas
+        if "broker" not in roles:
+            yield "broker", "auto.create.topics.enable", "false"
         if system.producers:
             yield "producer", "batch.size", system.producers[0].batch_size
         is_chosen = "consumer" in roles or self.given.get("group", "auto.offset.reset")
@@ -123,7 +125,8 @@ def read_settings(sources: Mapping[str, Sources], system: System) -> Given:
 
 def checked(setting: Setting) -> Setting:
     """A setting with its typed value. A harmless one has none if a plugin reads or provides it. Raises ValueError."""
-    role, name = setting.role, setting.name
+    role = setting.role
+    name = setting.name
     if name not in followed(role):
         is_defined = name in definitions()[role]
         if is_harmless(role, name) and (not is_defined or PLACEHOLDER in str(setting.written)):

@@ -110,8 +110,10 @@ def instances_in(given: Given) -> Iterator[int | None]:
     for number in count():
         if not text:
             yield None
+        elif PLACEHOLDER in text:
+            yield number
         else:
-            yield number if PLACEHOLDER in text else int(text) if text.isascii() and text.isdecimal() else 0
+            yield int(text) if text.isascii() and text.isdecimal() else 0
 
 
 def group_with(

@@ -70,7 +70,7 @@ class Given:
         return self.roles.get(role, {}).get(name)
 
     def value(self, role: str, name: str) -> Any:
-        """That of the test, or else Kafka's default."""
+        """The value that the test has given, or else Kafka's default."""
         setting = self.get(role, name)
         return definitions()[role][name].default if setting is None else setting.value
 
@@ -85,9 +85,11 @@ class Given:
 
 def read_role(role: str, sources: Sources) -> dict[str, Setting] | None:
     """The settings without their typed values, or None if there are none. Raises ValueError."""
+    if sources is None:
+        return None
     settings = dict[str, Setting]()
     is_given = False
-    for source in sources if isinstance(sources, list | tuple) else () if sources is None else (sources,):
+    for source in sources if isinstance(sources, list | tuple) else (sources,):
         if isinstance(source, Mapping):
             entries = [Setting(role, str(name), value) for name, value in source.items()]
         elif isinstance(source, str | PathLike):
@@ -110,6 +112,8 @@ def read_file(role: str, path: Path) -> list[Setting]:
         found = properties.parse_properties(properties.read_text(path), str(path))
     except UserError as error:
         raise ValueError(f"{role}_settings: {error}") from None
+    if not found:
+        raise ValueError(f"{role}_settings: {path}: has no setting; it must have lines such as acks=all")
     return [Setting(role, one.name, one.value, one.place) for one in found.values()]
 
 
@@ -122,7 +126,7 @@ def definition_of(role: str, name: str) -> Definition | None:
 def with_value(setting: Setting) -> Setting:
     """A setting of Kafka or of the model with its typed value. Raises ValueError with the requirement."""
     target = followed(setting.role).get(setting.name, COMBINED)
-    value = as_argument(setting.name.replace(".", "_"), setting.written)
+    value = as_argument(setting.spelling, setting.written)
     is_models_name = "_" in setting.spelling and target is not COMBINED
     if not is_models_name and value is not None and (definition := definition_of(setting.role, setting.name)):
         value = definition.parse(value)
@@ -131,7 +135,8 @@ def with_value(setting: Setting) -> Setting:
 
 def describe_unknown(setting: Setting) -> str:
     """A message about a name that neither Kafka nor the model has."""
-    role, name = setting.role, setting.name
+    role = setting.role
+    name = setting.name
     if setting.line and not (properties.ANY_SETTING.fullmatch(name) and setting.written):
         return f"{setting.place}: is no setting of Apache Kafka 4.4; a line must look like acks=all"
     hints = [f"it belongs in {one}_settings" for one in ROLES if name in definitions()[one]]

@@ -31,7 +31,8 @@ def with_topic_settings(cluster: ClusterSettings, arguments: Sequence[Topic | st
     if given.roles.keys().isdisjoint(("broker", "topic")):
         return cluster
     chosen = {one.name: one.chosen_fields() for one in arguments if isinstance(one, Topic)}
-    transactions, share = cluster.transactions, cluster.share
+    transactions = cluster.transactions
+    share = cluster.share
 
     def configured(topic: Topic) -> Topic:
         if topic.name in PREFIXES:

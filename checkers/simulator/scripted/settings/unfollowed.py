@@ -142,7 +142,8 @@ def is_harmless(role: str, name: str) -> bool:
 
 def requirement_for(setting: Setting, given: Given, system: System) -> Requirement | None:
     """What a setting must be that is neither followed nor always harmless. None if the system lacks its part."""
-    role, name = setting.role, setting.name
+    role = setting.role
+    name = setting.name
     default: Any = definitions()[role][name].default
     cluster = system.cluster
     for part, pattern in (cluster.share, OF_SHARE_GROUPS), (cluster.transactions, OF_TRANSACTIONS):
@@ -170,7 +171,7 @@ def requirement_for(setting: Setting, given: Given, system: System) -> Requireme
 def broken_bounds(given: Given) -> list[str]:
     """A message for each time that the given settings of the brokers forbid."""
     problems = []
-    for template, role, name in BOUNDS if "broker" in given.roles else ():
+    for template, role, name in BOUNDS:
         if (setting := given.get(role, name)) is None:
             continue
         for word, end, sign in ("least", "min", -1), ("most", "max", 1):

@@ -3,7 +3,7 @@
 import pytest
 
 from logproof.simulator import start_cluster
-from tests.checkers.simulator.settings.systems import system_of
+from tests.checkers.simulator.scripted.settings.systems import system_of
 
 
 def test_a_slow_member_keeps_its_max_poll_interval():

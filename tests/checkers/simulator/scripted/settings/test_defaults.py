@@ -8,7 +8,7 @@ from logproof.checkers.simulator.clusters import cluster_with
 from logproof.checkers.simulator.scripted.settings.definitions import ROLES, definitions
 from logproof.checkers.simulator.scripted.settings.fields import followed
 from logproof.simulator import Topic, start_cluster
-from tests.checkers.simulator.settings.systems import system_of
+from tests.checkers.simulator.scripted.settings.systems import system_of
 
 PACKAGE = "org.apache.kafka.clients.consumer."
 COOPERATIVE = {"partition.assignment.strategy": f"{PACKAGE}CooperativeStickyAssignor"}
@@ -192,6 +192,7 @@ def test_a_failure_prints_the_values_that_nobody_has_chosen():
         [
             "default.replication.factor=3 (Kafka: 1)",
             "min.insync.replicas=2 (Kafka: 1)",
+            "auto.create.topics.enable=false (Kafka: true)",
             "batch.size=1 (Kafka: 16384)",
             "auto.offset.reset=earliest (Kafka: latest)",
             "group.protocol=consumer (Kafka: classic)",
@@ -200,6 +201,6 @@ def test_a_failure_prints_the_values_that_nobody_has_chosen():
     ]
     topic = Topic("orders", min_insync_replicas=2)
     assert defaults_in_failure(topic, members=1, protocol="eager", producers=0) == [
-        ["auto.offset.reset=earliest (Kafka: latest)"]
+        ["auto.create.topics.enable=false (Kafka: true)", "auto.offset.reset=earliest (Kafka: latest)"]
     ]
     assert defaults_in_failure(members=1, **{f"{role}_settings": HARMLESS[role] for role in ROLES}) == []

@@ -7,7 +7,7 @@ import pytest
 from logproof.checkers.simulator.scripted.settings.definitions import ROLES, definitions
 from logproof.checkers.simulator.scripted.settings.fields import COMBINED, followed
 from logproof.simulator import DeleteTopic, Kill, Topic, start_cluster
-from tests.checkers.simulator.settings.systems import system_of
+from tests.checkers.simulator.scripted.settings.systems import system_of
 
 WORD = "Kq7xW2mz"
 """It stands for a password."""
@@ -116,6 +116,12 @@ def test_a_file_equals_its_dict_and_a_later_source_wins(tmp_path):
     for source in path, str(path):
         found = system_of(producer_settings=[source, {"partitioner.class": None, "linger_ms": 9}])
         assert found == system_of(producer_settings={"acks": 1, "linger.ms": 9})
+
+
+def test_an_empty_file_is_refused(tmp_path):
+    (tmp_path / "a").write_text("# the export has failed\n", encoding="utf-8")
+    with pytest.raises(ValueError, match="has no setting"):
+        system_of(broker_settings=tmp_path / "a")
 
 
 def test_one_error_names_each_line_and_no_secret(tmp_path):
