@@ -5,7 +5,7 @@ A request that can't be served yet is parked: it watches its replicas until it c
 
 Source: kafka.server.KafkaApis, kafka.server.ReplicaManager with DelayedProduce, DelayedFetch and DelayedDeleteRecords,
 and kafka.cluster.Partition of Apache Kafka; KIP-32, KIP-107, KIP-207, KIP-320, KIP-392, KIP-951.
-Left out: fetch.min.bytes and fetch.max.bytes; ListOffsets with read_committed.
+Left out: fetch.max.bytes; ListOffsets with read_committed.
 """
 
 from collections.abc import Callable, Sequence

@@ -39,7 +39,7 @@ def test_a_saved_run_replays_to_the_same_violation(saved: Path) -> None:
 
 def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Path, tmp_path: Path) -> None:
     run, again = json.loads(saved.read_bytes()), tmp_path / "again.json"
-    assert (run["format"], run["version"]) == ("logproof-run", 6)
+    assert (run["format"], run["version"]) == ("logproof-run", 7)
     assert list(run["settings"]["cluster"]) == [field.name for field in fields(Settings)]
     options = [
         word

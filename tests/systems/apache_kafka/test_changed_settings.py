@@ -9,6 +9,7 @@ from logproof.model.protocol import Topic
 from logproof.systems.apache_kafka.scenarios import settings
 from logproof.systems.apache_kafka.scenarios.layout import Layout
 from logproof.systems.apache_kafka.servers.settings import program_settings, server_properties
+from tests.checkers.simulator.scripted.settings.systems import system_of
 from tests.tree import ROOT
 
 SOURCES = {
@@ -38,6 +39,7 @@ def names_of_scenarios():
         with_instance_ids(cluster_with(members=1, protocol="eager"), [0]),
         cluster_with(members=1, controllers=3),
         cluster_with(transactions=2),
+        system_of(consumer_settings={"fetch.min.bytes": 2}),
     ]
     names = set(settings.of_topic(topic))
     for system in systems:
