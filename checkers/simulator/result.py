@@ -47,6 +47,8 @@ class Result(TrueIfHolds):
     """Why a spec has stopped to follow, with the number of runs."""
     narrowings: Counter[str] = field(default_factory=Counter)
     """Why the spec of a group has gone on with only its coordinators, with the number of runs."""
+    allowed_anomalies: Counter[str] = field(default_factory=Counter)
+    """The losses, skips and duplicates that were no violation, each with its cause and with the number of runs."""
     gaps: Counter[NotExamined] = field(default_factory=Counter)
     coverage: Coverage = field(default_factory=Coverage)
     violation: Violation | None = None

@@ -8,7 +8,7 @@ from functools import cached_property
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.scope import NotExamined
-from logproof.checkers.results.violation import Violation
+from logproof.checkers.results.violation import Place, Violation
 from logproof.checkers.simulator.history.clocks import Jump
 from logproof.checkers.simulator.history.groups import GroupHistory
 from logproof.checkers.simulator.history.log_tracker import LogTracker
@@ -108,6 +108,16 @@ class Run:
         """How often links were cut."""
         self._cuts: list[Links] = []
 
+    @cached_property
+    def violations_by_place(self) -> dict[tuple[str, Place], Violation]:
+        """The first violation of each rule in each place."""
+        return {}
+
+    @cached_property
+    def allowed_anomalies(self) -> set[str]:
+        """The losses, skips and duplicates that were no violation, such as "lost_write because of acks=1"."""
+        return set()
+
     @property
     def system(self) -> System:
         """The description of a cluster. Raises TypeError for controllers alone."""
@@ -126,8 +136,9 @@ class Run:
 
     def report(self, violation: Violation) -> None:
         """Note that the current event breaks a rule."""
-        if violation.property not in self.violations:
-            self.violations[violation.property] = replace(violation, event=len(self.events) + 1)
+        if (key := (violation.property, violation.place)) not in self.violations_by_place:
+            self.violations_by_place[key] = replace(violation, event=len(self.events) + 1)
+            self.violations.setdefault(violation.property, self.violations_by_place[key])
 
     def find_check[T](self, kind: type[T]) -> T | None:
         """The check of a kind, if one watches this run. A check finds the journals of another check in this way."""

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
-from itertools import filterfalse
 from typing import TYPE_CHECKING, Final
 
 from logproof.checkers.environment.choices import choices_from_seed
@@ -20,13 +19,14 @@ from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Place, Violation, count_examined, is_looked_for
 from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.check import Check, combine
+from logproof.checkers.simulator.departures import Departures, Replayed
 from logproof.checkers.simulator.faults.disks import storage_of
 from logproof.checkers.simulator.history.clients import client_entries, read_all
 from logproof.checkers.simulator.history.clocks import on_one_clock
 from logproof.checkers.simulator.history.late_retries import duplicates_unchecked_in
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.history.transactions import transaction_entries
-from logproof.checkers.simulator.kafka_rules import idle_rules, is_harm, with_switches
+from logproof.checkers.simulator.kafka_rules import idle_rules, with_switches
 from logproof.checkers.simulator.network.scheduler import PROMPT
 from logproof.checkers.simulator.on_healing import ON_HEALING
 from logproof.checkers.simulator.plan import Plan, Replay
@@ -64,6 +64,7 @@ class Simulation:
         self.events = run.events
         self.checks = [kind(run) for kind in scenario.checks if kind.applies_to(run)]
         run.checks = self.checks
+        self.has_checks = bool(self.checks)
         self._start_system()
         self.healing = scenario.healing_of(run, self.checks, self._advance)
         self._actions = (*scenario.workload, *scenario.faults)
@@ -72,10 +73,7 @@ class Simulation:
         self._doubts: dict[str, NotExamined] = {}
         """The calls of `apply` that were impossible or came after `heal`, by the name of the action."""
         self._refused: dict[SpecChecker, tuple[WrongStep, Violation]] = {}
-        self._departure: Violation | None = None
-        """The first sign that one of `kafka_rules` has changed a decision. From then on, only harms count."""
-        self._confirmed: Violation | None = None
-        """A violation that is no harm, and that the corrected rules show too."""
+        self._departures = Departures(self._replay_without, self._active_rules)
         self._destroyed_at = NEVER
         """After how many events the last copy of a record was lost. Kafka goes on, but promises nothing."""
         if "last_known_leader_is_elected" in self.kafka_rules:
@@ -270,7 +268,7 @@ class Simulation:
         for check in self.checks:
             for checker in check.spec_checkers:
                 is_due = is_last or len(checker.states.journal) > checker.checked + UNCHECKED_NUMBERS_MAX
-                if is_due and self._departure is None:
+                if is_due:
                     self._check_journal(checker, is_last=is_last)
         return self.scheduler.error is not None or any(map(self._ends_run, self._found()))
 
@@ -283,29 +281,31 @@ class Simulation:
 
     def _found(self) -> list[Violation]:
         """What the specs and the rules have found, and what counts of that."""
+        if self.kafka_rules:
+            return self._departures.counting(self._before_destruction(self._found_anywhere()))
         refused = (violation for _, violation in self._refused.values())
-        found = self._before_destruction((*refused, *self.state.violations.values()))
-        if self.kafka_rules and self._departure is None:
-            first = min(filterfalse(is_harm, found), key=lambda violation: violation.event, default=None)
-            if first is not None and first is not self._confirmed:
-                if self._shows_when_corrected(first):
-                    self._confirmed = first
-                else:
-                    self._departure = first
-        return found if self._departure is None else list(filter(is_harm, found))
+        return self._before_destruction((*refused, *self.state.violations.values()))
 
-    def _shows_when_corrected(self, violation: Violation) -> bool:
-        """Whether the same events lead to a violation without Kafka's rules, so that these have not caused it."""
-        assert isinstance(self.scenario.system, System)
+    def _found_anywhere(self) -> list[Violation]:
+        refused = (violation for _, violation in self._refused.values())
+        return [*refused, *self.state.violations_by_place.values()]
+
+    def _active_rules(self) -> list[str]:
         idle = idle_rules(self.kafka_rules, self.state.log_tracker.partitions.values())
-        system = replace(self.scenario.system, kafka_rules=idle)
+        return [rule for rule in self.kafka_rules if rule not in idle]
+
+    def _replay_without(self, violation: Violation, rules: Collection[str]) -> Replayed:
+        """Take the events up to a violation again, without some of Kafka's rules."""
+        assert isinstance(self.scenario.system, System)
+        system = replace(self.scenario.system, kafka_rules=tuple(one for one in self.kafka_rules if one not in rules))
         with count_examined(), collect_excuses():  # these are dropped
             twin = Simulation(replace(self.scenario, system=system, workload=(), faults=()))
-            twin.kafka_rules = ()  # so all that it finds counts
+            twin.kafka_rules = ()  # so that it makes no replays of its own
             steps = Plan.of(system, self.events[: violation.event]).steps
             if not all(map(Replay(twin.state).take, steps)) or twin.scheduler.error is not None:
-                return False
-            return violation in twin.violations
+                return Replayed.DOES_NOT_FIT
+            twin._check_journals(is_last=True)
+            return Replayed.SHOWS if violation in twin._found_anywhere() else Replayed.IS_GONE
 
     def _check_journal(self, checker: SpecChecker, *, is_last: bool) -> None:
         """A wanted property of the spec that is false after a wrong step takes the place of that step."""
@@ -418,7 +418,7 @@ class Simulation:
         """What came of the run."""
         violation = self.violation
         spec_checkers = self.spec_checkers
-        following = spec_checkers if self._departure is None else []
+        following = [checker for checker in spec_checkers if not self._departures.has_stopped(checker.place)]
         count = len(self.events)
         stopped = [checker.states for checker in following if checker.states.stopped]
         narrowings = [
@@ -441,6 +441,7 @@ class Simulation:
             stopped_runs=int(bool(stopped)),
             stalls=Counter(dict.fromkeys(self.state.expected_stalls.values(), 1)),
             stops=Counter(dict.fromkeys((states.stopped for states in stopped), 1)),
+            allowed_anomalies=Counter(sorted(self.state.allowed_anomalies)),
             gaps=Counter(() if violation else self._find_gaps()),
             coverage=coverage_of_run(spec_checkers, self.events, self.state.rare_states.counts),
             violation=violation,
@@ -450,10 +451,8 @@ class Simulation:
     def _find_gaps(self) -> Iterator[NotExamined]:
         if self._checked != len(self.events) and not self._is_idle():
             yield NotExamined("convergence and the histories of clients", "the run does not end with `heal`")
-        if self._departure is not None:
-            reason = "a rule of Apache Kafka has changed a decision"
-            yield NotExamined("later steps, by the specs", reason, "the whole run was checked for harm")
-        if not self.checks:
+        yield from self._departures.gaps()
+        if not self.has_checks:
             yield NotExamined("all but convergence", "the scenario has no check that applies to its system")
         yield from (NotExamined(str(action), "it has not happened") for action in self.unapplied)
         yield from (*self._doubts.values(), *dict.fromkeys(self.state.gaps))
