@@ -118,10 +118,10 @@ def test_the_index_names_every_page():
 
 
 def test_the_example_of_the_simulator_passes_and_needs_its_acks(tmp_path):
-    scripted, by_hand, transactions, drawn, example = re.findall(
+    scripted, loss, by_hand, transactions, drawn, example = re.findall(
         r"```python\n(.*?)```", (DOCS / "guides/simulator.md").read_text(encoding="utf-8"), re.DOTALL
     )
-    for name, text in {"by_hand": by_hand, "transactions": transactions, "drawn": drawn}.items():
+    for name, text in {"loss": loss, "by_hand": by_hand, "transactions": transactions, "drawn": drawn}.items():
         (tmp_path / f"{name}.py").write_text(text, encoding="utf-8")
         (test,) = (value for key, value in runpy.run_path(str(tmp_path / f"{name}.py")).items() if key[:5] == "test_")
         test()

@@ -396,3 +396,13 @@ def show(value: object) -> str:
     if isinstance(value, Role):
         return value.value
     return f"{value:.2g}" if isinstance(value, float) else str(value)
+
+
+def committed_offsets(run: Run, group_id: str) -> dict[int, int]:
+    """The offsets of a group in the memory of its coordinator, by partition. Without a coordinator, there are none."""
+    partition = Coordinator(group_id).partition(run)
+    broker = None if partition is None else partition.state().newest.leader
+    coordinator = None if broker is None else run.cluster.brokers[broker].groups.coordinator_of(group_id)
+    if coordinator is None or group_id not in coordinator.groups:
+        return {}
+    return {number: one.offset for number, one in coordinator.groups[group_id].state().committed.items()}

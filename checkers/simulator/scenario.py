@@ -8,8 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from logproof.checkers.reference.cluster.checks import catalogue
-from logproof.checkers.reference.offsets import rules as offset_rules
+from logproof.checkers.reference.cluster.checks import catalogue, records
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.check import Advance, Check, Checks
@@ -22,7 +21,7 @@ SPECS: Final = catalogue.SPECS
 WITHOUT_SPECS: Final = catalogue.WITHOUT_SPECS
 ALL_CHECKS: Final = catalogue.ALL_CHECKS
 BROKER_CHECKS: Final = catalogue.BROKER_CHECKS
-ONLY_PROCESSED_RECORDS: Final = offset_rules.COMMITS_COVER_ONLY_PROCESSED_RECORDS
+RecordAccount = records.RecordAccount
 properties_violated_by = catalogue.properties_violated_by
 
 

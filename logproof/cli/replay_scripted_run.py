@@ -49,6 +49,7 @@ def describe(run: WholeRun, failure: str | None, shown_max: int | None) -> Itera
         yield printable(f"the test has failed: {failure}")
     if run.violation is None:
         yield "no verdict: the specs refuse none of the saved events; a replay repeats no assertion of the test"
+        yield "nor does it repeat the account of records, which needs the test's `allow` and its marks"
     else:
         yield from describe_violation(run.violation)
     yield ""

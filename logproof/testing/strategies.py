@@ -16,7 +16,7 @@ from hypothesis import HealthCheck, event, given, settings
 from hypothesis import strategies as st
 
 from logproof.checkers.simulator.scripted.argument_types import checks_types
-from logproof.checkers.simulator.scripted.cluster import GROUP
+from logproof.checkers.simulator.scripted.calls.work import GROUP
 from logproof.simulator import (
     Action,
     Coordinator,

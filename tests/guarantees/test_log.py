@@ -70,7 +70,7 @@ def test_records_are_in_the_order_in_which_they_were_sent():
 
 @scenario("LOG-3.epoch", fails_with="divergence_never_checked")
 def test_logs_that_share_an_epoch_at_an_offset_are_equal_up_to_there():
-    with start_cluster("orders", acks=1) as cluster:
+    with start_cluster("orders", acks=1, allow=["lost_write"]) as cluster:
         cluster.apply(Isolate(0))
         cluster.send()  # only broker 0 has message 0
         cluster.apply(Isolate(0, from_=Role.CLIENTS))
@@ -85,7 +85,7 @@ def test_logs_that_share_an_epoch_at_an_offset_are_equal_up_to_there():
 
 @scenario("LOG-3.agree", fails_with="divergence_never_checked")
 def test_replicas_agree_below_their_high_watermarks():
-    with start_cluster("orders", acks=1) as cluster:
+    with start_cluster("orders", acks=1, allow=["lost_write"]) as cluster:
         cluster.apply(Isolate(0))
         cluster.send()  # only broker 0 has message 0, above its high watermark
         cluster.apply(Isolate(0, from_=Role.CLIENTS))

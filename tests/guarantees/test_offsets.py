@@ -162,7 +162,7 @@ def test_an_offset_expires_only_when_it_is_due(kind):
 @scenario("OFF-4.skip", fails_with="position_not_validated")
 def test_polls_skip_no_record():
     topic = Topic("orders", replicas=(0, 1, 2), min_insync_replicas=1, unclean_leader_election_enable=True)
-    with start_cluster(topic) as cluster:
+    with start_cluster(topic, allow=["lost_write"]) as cluster:
         (consumer,) = cluster.consumers
         cluster.apply(Kill((1, 2), duration_ms=1000))
         cluster.send(2)  # only broker 0 has messages 0 and 1

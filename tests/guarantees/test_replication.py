@@ -79,7 +79,7 @@ def test_the_isr_has_every_record_below_the_high_watermark():
 
 @scenario("REP-4", fails_with="kip_101_lookup")
 def test_a_follower_truncates_to_a_prefix_of_its_leader():
-    with start_cluster("orders", acks=1) as cluster:
+    with start_cluster("orders", acks=1, allow=["lost_write"]) as cluster:
         cluster.apply(Isolate(0, from_=(1, 2)))
         cluster.apply(Isolate(1, from_=2))
         cluster.send()  # broker 0 has message 0 at offset 0

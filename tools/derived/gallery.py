@@ -52,6 +52,7 @@ def write_counterexample(expected: ExpectedViolation) -> Iterator[str]:
     if not isinstance(verdict, Violated):
         yield f"{expected.name}: {verdict.verdict}, but it must break {expected.expect.breaks}"
         return
+    gallery.path_of(expected).unlink(missing_ok=True)  # a damaged file would be taken for somebody else's
     save(from_violation(expected.instance, verdict, expected.spec), gallery.path_of(expected))
     if verdict.trace.depth != expected.expect.depth:
         yield f"{expected.name}: its `Expect` has {expected.expect.depth} steps, and must have {verdict.trace.depth}"

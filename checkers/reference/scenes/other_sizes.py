@@ -98,7 +98,7 @@ def scene_and_size(seed: int) -> tuple[Scene, str]:
 
 def run_resized_scene(choices: Choices, bug: str | None) -> Outcome:
     scene, size = scene_and_size(choices.seed())
-    run = ResizedRun(bug=bug, apis=scene.apis, checks=CHECKS, wait_ms=scene.wait_ms, size=size)
+    run = ResizedRun(bug=bug, apis=scene.apis, checks=CHECKS, wait_ms=scene.wait_ms, allowed=scene.allowed, size=size)
     try:
         return scene.play_run(run, is_judged=True, may_end_early=True).outcome
     except MissingPart as error:

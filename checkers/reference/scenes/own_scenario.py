@@ -148,7 +148,16 @@ class Search:
 
         steps = script if order else self.orders.script
         at_the_end = self.orders.at_the_end
-        scene = Scene(self.name, steps, None, frozenset(), wait_ms=None, at_the_end=at_the_end, needs_each_action=True)
+        scene = Scene(
+            self.name,
+            steps,
+            None,
+            frozenset(),
+            wait_ms=None,
+            at_the_end=at_the_end,
+            needs_each_action=True,
+            allowed=None,
+        )
         with setting(ON_START, None):
             enumeration = self.assertions.try_faults(scene, started, budgets, judged_before)
         totals = enumeration.totals

@@ -5,6 +5,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
+from logproof.checkers.account.allowed import Policy
 from logproof.checkers.reference.cluster.fuzzers.applications import CHECKS, outcome_of_result
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Property, Violation, count_examined
@@ -67,13 +68,15 @@ class Scene:
 
     Otherwise that only ends its steps early, as a wait in vain does. Without faults, each action is needed anyway.
     """
+    allowed: Policy | None = Policy.BY_SETTINGS
+    """Which losses, skips and duplicates are no violation. None: those that the script names, as in a user's test."""
 
     @property
     def name(self) -> str:
         return f"{self.step}-{self.variant}" if self.variant else self.step
 
     def begin_run(self, faults: Faults, bug: str | None = None) -> RunUnderFaults:
-        return RunUnderFaults(faults, bug, self.apis, CHECKS, self.wait_ms)
+        return RunUnderFaults(faults, bug, self.apis, CHECKS, self.wait_ms, allowed=self.allowed)
 
     def play(self, faults: Faults, *, is_judged: bool, bug: str | None = None) -> Played:
         """Run the scene under some faults. See `Play`."""

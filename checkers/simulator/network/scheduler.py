@@ -236,6 +236,10 @@ class Scheduler:
         """Whether a node is neither paused nor down."""
         return node not in self._away
 
+    def life_of(self, node: int) -> int | None:
+        """How often a node has crashed, or None while it is down. One that is paused is not down."""
+        return None if self._away.get(node, []) is None else self._lives[node]
+
     def pause(self, node: int) -> None:
         """Pause a node that runs."""
         self._away[node] = []

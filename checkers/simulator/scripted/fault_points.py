@@ -11,7 +11,8 @@ at no further point until the broker has written again, has read metadata, or it
 | delay | It arrives just after the next change of a leader epoch, a partition epoch or a generation. |
 | repeat | The sender gives the request up and sends it again. The first copy arrives when the scenario has ended. |
 | kill | The sender's process ends, with its messages that are under way, and restarts as soon as it can. |
-| power off | The same, and the broker loses what it has not flushed. |
+| kill after | The same for a member, just after the response has reached it. |
+| power off | A broker is killed, and loses what it has not flushed. |
 | pause | The sender hangs until its session has ended, and a successor has begun its work. |
 | move | Another replica is elected for the partition that the message is about. |
 | move unnoticed | The same, and the former leader hears of that only later. |
@@ -22,6 +23,7 @@ has received the same news in the same order, and has had the same faults. Clock
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterator
+from functools import partial
 from hashlib import blake2b
 from typing import Final
 
@@ -40,6 +42,7 @@ REPEAT: Final = "repeat"
 KILL: Final = "kill"
 POWER_OFF: Final = "power off"
 PAUSE: Final = "pause"
+KILL_AFTER: Final = "kill after"
 MOVE: Final = "move"
 MOVE_UNNOTICED: Final = "move unnoticed"
 FAULTS_OF_MESSAGES: Final = LOSE, DELAY, REPEAT
@@ -55,6 +58,8 @@ PAUSE_AFTER_SESSION_MS: Final = 30
 """By then, a successor has begun its work."""
 UNNOTICED_MS: Final = 40
 DOWNTIME_MS: Final = 10
+KILL_AFTER_MS: Final = 1
+"""By then, the call that has waited for the response has returned."""
 
 Link = tuple[str, int | None, int, int]
 """An API, a partition, a sender and a receiver."""
@@ -74,6 +79,8 @@ class FaultPoints:
         self.apis = apis
         self.waiting = list(faults)
         """The faults whose points have not come yet."""
+        self.kills_after_responses = False
+        """Whether a member is also killed after each response, which matters if a test does its work by hand."""
         self.offers = list[Offer]()
         self.is_open = False
         """Whether the scenario has begun, and has not ended."""
@@ -195,6 +202,10 @@ class FaultPoints:
         if (is_server or sender in run.roles[Role.MEMBERS]) and run.scheduler.is_running(sender):
             whats = (KILL, POWER_OFF, PAUSE) if is_server else (KILL, PAUSE)
             yield from ((what, run.name_of(sender), sender) for what in whats)
+        receiver = packet.receiver
+        is_for_member = packet.is_response and receiver in run.roles[Role.MEMBERS]
+        if self.kills_after_responses and is_for_member and run.scheduler.is_running(receiver):
+            yield KILL_AFTER, run.name_of(receiver), receiver
         if packet.partition is not None and self._successor(packet.partition) is not None:
             leader = run.cluster.metadata.state().partitions[packet.partition].leader
             assert leader is not None
@@ -227,6 +238,10 @@ class FaultPoints:
         if fault.what in (MOVE, MOVE_UNNOTICED):
             self._move_leader(packet, fault.what)
             return is_taken_out
+        if fault.what == KILL_AFTER:
+            self._add_to_history(packet.receiver, fault.what)
+            self.cluster.scheduler.after(KILL_AFTER_MS, partial(self._kill_member, packet.receiver))
+            return is_taken_out
         self._add_to_history(packet.sender, fault.what)
         if fault.what == PAUSE:
             self._pause(packet.sender)
@@ -235,6 +250,10 @@ class FaultPoints:
         Kill(packet.sender, DOWNTIME_MS, loses).apply(self.cluster.state)
         self._killed.add(packet.sender)
         return is_taken_out or self._lose(packet, arrival)
+
+    def _kill_member(self, member: int) -> None:
+        if not self.cluster.state.is_healed:
+            Kill(member, DOWNTIME_MS).apply(self.cluster.state)
 
     def _lose(self, packet: Packet, arrival: Arrival) -> bool:
         self._expect_retry(packet)

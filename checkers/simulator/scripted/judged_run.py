@@ -1,15 +1,30 @@
 """The `Simulation` that users get. If their test does not ask for its verdict, the end of the test does."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Final
 
+from logproof.checkers.account.allowed import Allowed, Policy, is_of_a_test, require_names
+from logproof.checkers.account.definition import KINDS
+from logproof.checkers.host.asserted import is_asserted
 from logproof.checkers.host.begun import End, Judges, begin
-from logproof.checkers.results.violation import Violation
+from logproof.checkers.results.verdict import VerdictName
+from logproof.checkers.results.violation import Place, Violation
 from logproof.checkers.simulator import simulation
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.result import Result
+from logproof.checkers.simulator.scenario import RecordAccount, Scenario
+from logproof.checkers.simulator.scripted.seen_verdict import seen_verdict
 from logproof.model.events import Event
 lazy from logproof.checkers.simulator.scripted.failures import RunDoesNotHold
 lazy from logproof.checkers.simulator.shrinking.explanation import explain
+
+ABOUT_RECORDS: Final = frozenset({
+    *KINDS, "unseen", "poll_skip", "no_record_is_skipped", "acknowledged_records_are_committed", "no_input_is_skipped",
+    "inputs_are_processed_once",
+})  # fmt: skip
+"""The properties by which other checks say what the account of records says, with exceptions for the settings."""
 
 
 class Simulation(simulation.Simulation):
@@ -20,7 +35,10 @@ class Simulation(simulation.Simulation):
     phases, since a record that is lost shows only when a healthy system fails to deliver it.
 
     `run` does all of that. To steer a run, call `run_for`, `run_until` and `apply`, and then `heal`. The end of a test
-    in pytest heals the run, and fails unless it holds, or the test has seen that it doesn't.
+    in pytest heals the run, and fails unless it holds, or the test has asserted that it doesn't.
+
+    A record that is lost, skipped or in the log twice is a violation, even if the settings permit that, unless `allow`
+    has its anomaly, as in `allow=["lost_write"]`.
     """
 
     is_directed = False
@@ -28,13 +46,50 @@ class Simulation(simulation.Simulation):
     _judges: Judges | None = None
     """Those of the test or fixture at whose end the run is judged. None while there is nothing to judge."""
     _is_known_to_fail = False
-    """Whether the test has been told of a violation, the error of a check, or a failed assertion in the `with`."""
+    """Whether the test has asserted a violation, or has got it, or the error of a check, as an exception."""
     _concluded_at: int | None = None
     """How many events the run had when the end of a test last healed it, or failed for it."""
     _verdict_seen_at: int | None = None
-    """How many events the run had when the test last asked for its verdict."""
+    """How many events the run had when the test last asserted its verdict."""
     _inspected_at = 0
     _needs_records = True
+
+    def __init__(self, scenario: Scenario, seed: int = 0, *, allow: Sequence[str] = ()) -> None:
+        """Begin at time 0, when no partition has a leader. Raises ValueError if the system contradicts itself."""
+        has_usual_checks = RecordAccount in scenario.checks
+        checks = scenario.checks if has_usual_checks else (*scenario.checks, RecordAccount)
+        super().__init__(replace(scenario, checks=checks), seed)
+        self._account = self.state.find_check(RecordAccount)
+        if self._account is not None:
+            self._account.are_readers_awaited = has_usual_checks
+            self.has_checks = has_usual_checks or len(self.checks) > 1
+        self._allow(require_names(allow))
+
+    def _allow(self, allowed: Allowed) -> None:
+        if self._account is not None:
+            self._account.allowed = allowed
+        self._has_own_account = self._account is not None and not isinstance(allowed, Policy)
+
+    def find_in_histories(self, *, is_drained: bool) -> Iterator[Violation]:
+        """Once the run is healed, only the account of records says whether one was lost, skipped or duplicated."""
+        is_settled = self._has_own_account and self.state.is_healed
+        stalls = dict(self.state.expected_stalls)
+        for violation in super().find_in_histories(is_drained=is_drained):
+            if not is_settled or is_of_a_test(violation) or violation.property not in ABOUT_RECORDS:
+                yield violation
+        if is_settled:  # an assumption that has excused a record in a history leaves nothing open
+            self.state.expected_stalls = stalls
+
+    def _note_destruction(self, place: Place) -> None:
+        """The account of records decides whether the loss of a last copy has lost an acknowledged record."""
+        stalls = dict(self.state.expected_stalls)
+        super()._note_destruction(place)
+        if self._account is not None and self._has_own_account:
+            self._account.destroyed.add(place)
+            self.state.expected_stalls = stalls
+
+    def _before_destruction(self, violations: Iterable[Violation]) -> list[Violation]:
+        return [one for one in violations if is_of_a_test(one) or one.event <= self._destroyed_at]
 
     def _await_judge(self) -> None:
         if self._judges is None and not self.is_directed:
@@ -69,7 +124,7 @@ class Simulation(simulation.Simulation):
 
     def has_failed(self) -> bool:
         has_failed = super().has_failed()
-        self._is_known_to_fail |= has_failed
+        self._is_known_to_fail |= has_failed and is_asserted()
         return has_failed
 
     def _raise_error_of_check(self) -> None:
@@ -79,21 +134,34 @@ class Simulation(simulation.Simulation):
     @property
     def violations(self) -> list[Violation]:
         """All that has been found, without the details of refused steps. Harm comes before what is only late."""
-        self._is_known_to_fail |= self.scheduler.error is not None
+        self._is_known_to_fail |= self.error_of_check is not None
         violations = super().violations
-        self._is_known_to_fail |= bool(violations)
-        if violations:
-            self._release_judge()
+        if violations and is_asserted():
+            self._expect(is_violated=True)
         return violations
 
     @property
     def result(self) -> Result:
         """What came of the run. It is true only if the run holds."""
         result = super().result
-        self._verdict_seen_at = len(self.events)
-        if self.is_checked_whole:
+        if result and self.is_checked_whole:
             self._release_judge()
+        elif is_asserted():
+            self._expect(is_violated=result.violation is not None)
         return result
+
+    @property
+    def verdict(self) -> VerdictName:
+        """Holds, violated or unknown. It holds only after `heal`; `result.scope` says what was not checked."""
+        result = self.result
+        return seen_verdict(result.verdict, partial(self._expect, is_violated=result.violation is not None))
+
+    def _expect(self, *, is_violated: bool) -> None:
+        """The test has asserted something about the verdict, so the end of the test does not fail for it."""
+        self._is_known_to_fail |= is_violated
+        self._verdict_seen_at = len(self.events)
+        if is_violated or self.is_checked_whole:
+            self._release_judge()
 
     @property
     def is_checked_whole(self) -> bool:
@@ -120,7 +188,7 @@ class Simulation(simulation.Simulation):
         if not self.is_checked_whole:
             self.heal()
         self._concluded_at = len(self.events)
-        if self.verdict == "violated" or not knows_gaps:
+        if self.result.verdict == "violated" or not knows_gaps:
             self._require_holds()
 
     def _inspect(self) -> None:
@@ -137,8 +205,9 @@ class Simulation(simulation.Simulation):
 
     def _require_holds(self) -> None:
         __tracebackhide__ = True
-        verdict = self.verdict
+        verdict = self.result.verdict
         if verdict != "holds":
+            self._expect(is_violated=verdict == "violated")  # a test that goes on has caught the exception
             advice = self.healing.advice_on_unknown() if verdict == "unknown" else ()
             raise RunDoesNotHold(self._describe_failure("\n".join((explain(self), *advice))))
 

@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from logproof.checkers.account.allowed import Allowed
 from logproof.checkers.search.fault_sequences import Faults
 from logproof.checkers.simulator.check import Checks
 from logproof.checkers.simulator.scenario import ALL_CHECKS
@@ -39,6 +40,8 @@ class RunUnderFaults:
     """How long a step of the test waits, if not as long as usual."""
     counts_assertions: bool = False
     """Whether a failed assertion or wait is an error."""
+    allowed: Allowed | None = None
+    """What the account of records accepts in one of our own fault scenarios. A user's test names that itself."""
     heals_at_exit: bool = False
     """Whether the end of the test's `with` heals the run, so that a later assertion sees the healed cluster."""
     points: FaultPoints = field(init=False)
@@ -61,6 +64,7 @@ class RunUnderFaults:
         cluster.events_at_once = EVENTS_AT_ONCE
         cluster.scheduler.caught = Exception
         self.points = FaultPoints(cluster, self.faults, self.apis)
+        self.points.kills_after_responses = self.allowed is None
         return cluster
 
     def begin(self) -> None:

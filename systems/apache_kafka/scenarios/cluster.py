@@ -3,20 +3,23 @@
 import os
 import shlex
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Final, Self
 
+from logproof.checkers.account import facts
+from logproof.checkers.account.allowed import Policy, place_of, violations_of
+from logproof.checkers.account.definition import find_anomalies
+from logproof.checkers.host.asserted import is_asserted
 from logproof.checkers.host.begun import End, Judges, begin
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.files.outputs import EVENT_LOG, write_output
-from logproof.checkers.reference.offsets.rules import COMMITS_COVER_ONLY_PROCESSED_RECORDS
 from logproof.checkers.results.excuses import collect_excuses
 from logproof.checkers.results.printable import printable
-from logproof.checkers.results.truth import true_if_holds
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.story import describe_violation
@@ -29,11 +32,8 @@ from logproof.checkers.simulator.scripted.calls.holds import Holds
 from logproof.checkers.simulator.scripted.calls.partitions import Partitions
 from logproof.checkers.simulator.scripted.calls.sends import Sends
 from logproof.checkers.simulator.scripted.calls.transactions import Call, Transactions
-from logproof.checkers.simulator.scripted.cluster import (
-    GROUP,
-    ScriptedCluster,
-    wait_ms_for,
-)
+from logproof.checkers.simulator.scripted.calls.work import GROUP
+from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, wait_ms_for
 from logproof.checkers.simulator.scripted.failures import (
     RunDoesNotHold,
     add_story,
@@ -46,6 +46,7 @@ from logproof.checkers.simulator.scripted.failures import (
 from logproof.checkers.simulator.scripted.held_requests import Wanted
 from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.real_cluster import RealCluster
+from logproof.checkers.simulator.scripted.seen_verdict import seen_verdict
 from logproof.checkers.simulator.scripted.surroundings import DRAW_RUN, FILE_OF_FAILED_RUN, ON_RESULT
 from logproof.checkers.simulator.scripted.views import GroupView, ListenerCall, PartitionView, ReplicaView
 from logproof.checkers.simulator.shrinking.causes import describe_finding
@@ -55,6 +56,7 @@ from logproof.checkers.simulator.workload import Send
 from logproof.model.cluster.events import CleanLog
 from logproof.model.protocol import OUTPUT_TOPIC, Error, Fetched
 from logproof.systems.apache_kafka.clients.record import Symptom
+from logproof.systems.apache_kafka.scenarios.account import ABOUT_RECORDS, OF_RECOVERY, outputs_in, partitions_of
 from logproof.systems.apache_kafka.scenarios.actions import apply_action
 from logproof.systems.apache_kafka.scenarios.application_calls import ApplicationCalls
 from logproof.systems.apache_kafka.scenarios.held_messages import HeldMessage, hold_message
@@ -81,7 +83,10 @@ INSIDE_THE_REFERENCE: Final = frozenset({"state", "scheduler", "checks", "scenar
 class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldMessage], Partitions[PartitionState]):
     """One test's controllers, brokers and Java clients."""
 
-    def __init__(self, run: KafkaRun, *, sends_may_fail: bool = False) -> None:
+    def __init__(self, run: KafkaRun, allow: Sequence[str] = (), *, sends_may_fail: bool = False) -> None:
+        self._allowed = allow
+        self._is_by_hand = run.layout.is_by_hand
+        self._moved_by_operator = defaultdict[str, list[range]](list)
         self._sends_may_fail = sends_may_fail
         self._current: KafkaRun | None = run
         self._calls = ApplicationCalls(run)
@@ -220,10 +225,7 @@ class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldM
         run = self.kafka_run
         if self.healed_ms is not None:
             return
-        if self._work.waiting:
-            self.end_faults()
-        for found in self._find_unprocessed():
-            self._record.require(COMMITS_COVER_ONLY_PROCESSED_RECORDS, holds=False, found=found)
+        self._end_work()
         self._start_late_members()
         self._subscribe_to_all_again()
         run.end_faults(ends_downtimes=True)
@@ -241,21 +243,53 @@ class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldM
                     continue
                 violation = replace(symptom.violation, found=in_words_of_test(run, symptom.violation.found))
                 self.symptoms.append(symptom._replace(violation=violation))
+        self._settle_account()
+
+    def _settle_account(self) -> None:
+        """The other rules about records count only beside a violation of the account, whose cause they can name."""
+        run = self.kafka_run
+        is_drained = not any(symptom.violation.property in OF_RECOVERY for symptom in self.symptoms)
+        partitions = partitions_of(run, self._record, self._moved_by_operator, is_drained=is_drained)
+        allowed = Policy.BY_SETTINGS if self.is_directed else self._allowed
+        found = [
+            violation
+            for partition in (*partitions, *self._add_facts(partitions))
+            for violation in violations_of(find_anomalies(partition, run.now), allowed, place_of(partition.name))
+        ]
+        about_records = [symptom for symptom in self.symptoms if symptom.violation.property in ABOUT_RECORDS]
+        if not found and not self.is_directed:
+            self.symptoms = [symptom for symptom in self.symptoms if symptom not in about_records]
+        finding = next((symptom.finding for symptom in about_records if symptom.finding), None)
+        self.symptoms += (Symptom(violation, len(run.cluster.events), finding) for violation in found)
+
+    def _life_of(self, member: int) -> Hashable:
+        events = self.kafka_run.cluster.events
+        own = [
+            event.kind for event in events if event.kind in ("starts", "killed") and node_of(event.process) == member
+        ]
+        return None if own[-1:] == ["killed"] else own.count("killed")
+
+    def _peek_at_offsets(self) -> dict[str, int]:
+        return self.kafka_run.views.committed_offsets(require_stable=False) or {}
+
+    def _outputs_in(self, partition: str) -> tuple[facts.Partition, list[int]] | None:
+        return outputs_in(self.kafka_run, self._record, partition)
 
     @property
     def violation(self) -> Violation | None:
         if self.healed_ms is None:
             raise NotOnKafka("a run is judged only at its end; call `heal` first")
-        self._is_concluded |= bool(self.symptoms)
+        self._is_concluded |= bool(self.symptoms) and is_asserted()
         return self.symptoms[0].violation if self.symptoms else None
 
     @property
-    @true_if_holds
     def verdict(self) -> VerdictName:
+        def expect() -> None:
+            self._is_concluded = True
+
         if self.violation is not None:
-            return "violated"
-        self._is_concluded = True
-        return "unknown" if self._find_gaps() else "holds"
+            return seen_verdict("violated", expect)
+        return seen_verdict("unknown" if self._find_gaps() else "holds", expect)
 
     def _note_disturbance(self) -> None:
         if self._idle_producers is None:
@@ -417,7 +451,11 @@ class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldM
 
     def _alter_offsets(self, offsets: Mapping[str, int]) -> Error:
         self._unhealed_run().partition_of(Coordinator(GROUP))  # raises without members
+        before = self._peek_at_offsets()
         error: Error = self._ask_until_answered(partial(self._calls.alter_offsets, offsets), "coordinator")
+        if error is Error.NONE:
+            for name, offset in offsets.items():
+                self._moved_by_operator[name].append(range(before.get(name, 0), offset))
         return error
 
     def _pause(self, consumer: int, partition: str, *, is_paused: bool) -> None:

@@ -17,6 +17,7 @@ from logproof.systems.apache_kafka.servers.cluster import API_NAMES, Cluster
 from logproof.systems.apache_kafka.servers.script import API_KEYS
 
 TOLD_APIS: Final = "OffsetCommit", "Produce", FETCH
+LIST_OFFSETS: Final = "ListOffsets"
 SIZE_BYTES: Final = 4
 LISTS_OF_TOPICS: Final = "Topics", "TopicData", "Responses"
 LISTS_OF_PARTITIONS: Final = "Partitions", "PartitionData", "PartitionResponses"
@@ -76,6 +77,8 @@ class Network:
         """Those that `await_response` has asked for, by their exchanges."""
         self.kept: dict[int, Message] = {}
         self.on_commit: Callable[[Message, Message], None] = lambda _request, _response: None
+        self.offset_queries = list[Event]()
+        """The requests and responses of ListOffsets, which show where a consumer without an offset begins."""
         self.traffic = list[Event]()
         """The reports for the story of the run. Most are decoded only if that is told."""
         cluster.listeners["arrived"] = self._take_arrival
@@ -111,7 +114,7 @@ class Network:
     # -- messages that are only watched
 
     def _choose_reports(self) -> None:
-        self._world.tap("report", map(key_of, (*TOLD_APIS, *self._awaited.values())))
+        self._world.tap("report", map(key_of, (*TOLD_APIS, LIST_OFFSETS, *self._awaited.values())))
 
     def await_response(self, request: Message) -> None:
         self._awaited[request.exchange] = request.api
@@ -123,8 +126,8 @@ class Network:
             self.traffic.append(event)
 
     def _take_report(self, event: Event) -> None:
-        self.traffic.append(event)
         _, _, exchange, key, _ = event.words[0].split(maxsplit=4)
+        (self.offset_queries if API_NAMES[key] == LIST_OFFSETS else self.traffic).append(event)
         is_needed = API_NAMES[key] == "OffsetCommit" or int(exchange) in self._awaited
         message = self.read(event) if is_needed else None
         if message is None:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from logproof.checkers.simulator.scripted.cluster import GROUP
+from logproof.checkers.simulator.scripted.calls.work import GROUP
 from logproof.specs.language import views
 from logproof.specs.language.views import GroupView, MemberShare
 from logproof.systems.apache_kafka.clients.record import Event

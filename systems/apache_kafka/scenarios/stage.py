@@ -35,7 +35,9 @@ class Stage:
         layout = Layout(setup, self.servers.release, assigns_at_once=assigns_at_once)
         self._clear()
         try:
-            self.cluster = ClusterOnKafka(KafkaRun(self.servers, layout), sends_may_fail=setup.sends_may_fail)
+            self.cluster = ClusterOnKafka(
+                KafkaRun(self.servers, layout), setup.allow, sends_may_fail=setup.sends_may_fail
+            )
             self.cluster.start(setup.late_members)
         except (NoVerdict, TimeoutError) as reason:
             story = "" if self.cluster is None else f"\n{self.cluster.describe_run()}"

@@ -13,6 +13,8 @@ from typing import Any, Final
 
 from msgspec import structs
 
+from logproof.checkers.account import facts
+from logproof.checkers.account.definition import Account
 from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.violation import Property
 from logproof.checkers.simulator.scripted.application_calls import find_consumer
@@ -34,6 +36,7 @@ from logproof.systems.apache_kafka.clients.known_faults import EARLY_COMMIT
 from logproof.systems.apache_kafka.clients.partitions import LEFT_OUT, without_partitions
 from logproof.systems.apache_kafka.clients.producers import COPIED, OUTPUT
 from logproof.systems.apache_kafka.clients.record import Event, Symptom
+from logproof.systems.apache_kafka.scenarios.account import is_of_transaction, key_of, stored_partitions
 from logproof.systems.apache_kafka.scenarios.applications import NO_VALUE
 from logproof.systems.apache_kafka.scenarios.early_commits import find_harmless_commits
 from logproof.systems.apache_kafka.scenarios.fetched_offsets import check_fetches
@@ -88,7 +91,8 @@ def judge_scenario(run: KafkaRun, record: ServersRecord) -> list[Symptom]:
             check_fetches(record, run.fetches, name)
     events = without_chosen_positions(run, without_partitions(without_chance_commits(run, record), excused))
     events = [without_uncommitted_record(run, record, event) for event in events]
-    events = [without_removed_record(run, record, event) for event in events]
+    accounts = {one.name: Account(one, run.now) for one in stored_partitions(run, record).values()}
+    events = [without_removed_record(run, record, accounts, event) for event in events]
     outputs = {OUTPUT: OUTPUT} if run.layout.processors else {}
     inputs = (name for name in names if name not in outputs)
     aliases = {name: f"a-{number}" for number, name in enumerate(inputs)} | outputs
@@ -170,11 +174,6 @@ def without_uncommitted_record(run: KafkaRun, record: ServersRecord, event: Even
     return event._replace(kind="position", words=(name, offset))
 
 
-def is_of_transaction(run: KafkaRun, value: str) -> bool:
-    """Whether the test has sent a record with `send_in_transaction`. Its value begins with its producer."""
-    return node_of(value.partition(".")[0]) in run.layout.transactional_producers
-
-
 def without_chosen_positions(run: KafkaRun, events: Sequence[Event]) -> list[Event]:
     """Where consumers may skip records by the test's choice, only the producers and the logs are judged."""
     partitions = set(run.applications.repositioned)
@@ -205,7 +204,9 @@ def excused_partitions(run: KafkaRun, record: ServersRecord) -> set[str]:
     return excused
 
 
-def without_removed_record(run: KafkaRun, record: ServersRecord, event: Event) -> Event:
+def without_removed_record(
+    run: KafkaRun, record: ServersRecord, accounts: Mapping[str, Account], event: Event
+) -> Event:
     """If a record has rightly gone, its send has an unknown outcome, and getting it shows only a position."""
     if node_of(event.process) in (
         *run.layout.processors,
@@ -217,7 +218,7 @@ def without_removed_record(run: KafkaRun, record: ServersRecord, event: Event) -
         event.kind == "gets"
         and event.words[2] != NO_VALUE
         and not is_of_transaction(run, event.words[2])
-        and is_removed(run, record, event.words[2], int(event.words[1]))
+        and is_removed(run, accounts, event.words[2], int(event.words[1]))
     ):
         return event._replace(kind="position", words=event.words[:2])
     if event.kind != "acknowledged":
@@ -226,25 +227,24 @@ def without_removed_record(run: KafkaRun, record: ServersRecord, event: Event) -
     log = record.stored.get(run.applications.sent[number_of(value)].partition, ())
     is_missing = all((entry.offset, entry.value) != (int(offset), value) for entry in log)
     may_be_lost = any(producer.acks != ALL_REPLICAS for producer in run.layout.system.producers)
-    if is_removed(run, record, value, int(offset)) or excuses(ACKS_ALL, may_be_lost and is_missing):
+    if is_removed(run, accounts, value, int(offset)) or excuses(ACKS_ALL, may_be_lost and is_missing):
         return event._replace(kind="failed", words=(value,))
     return event
 
 
-def is_removed(run: KafkaRun, record: ServersRecord, value: str, offset: int) -> bool:
-    """Whether the log starts after a record, or has a later record of its key in a compacted topic.
+def is_removed(run: KafkaRun, accounts: Mapping[str, Account], value: str, offset: int) -> bool:
+    """Whether the log starts after a record, or compaction was allowed to remove it.
 
     A record whose offset anybody has seen with another value was not removed, but lost.
     """
     sent = run.applications.sent[number_of(value)]
-    log = record.stored.get(sent.partition)
-    if log is None or any(entry.offset == offset for entry in log):
+    account = accounts.get(sent.partition)
+    if account is None or any(entry.offset == offset for entry in account.partition.log):
         return False
     if run.applications.messages_at[sent.partition, offset] != {number_of(value)}:
         return False
-    is_compacted = run.reference.find_topic(split_name(sent.partition)[0]).is_compacted
-    is_overwritten = is_compacted and any(entry.key == str(sent.key) and entry.offset > offset for entry in log)
-    return excuses(RECORD_STAYS, is_overwritten or offset < record.log_starts[sent.partition])
+    is_dispensable = account.is_dispensable(facts.Record(value, offset, key_of(sent.key), sent_ms=sent.ms), run.now)
+    return excuses(RECORD_STAYS, is_dispensable or offset < account.partition.start_offset)
 
 
 def rename(names: Mapping[str, str], text: str) -> str:

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from logproof.checkers.results.violation import Place, Violation
-from logproof.checkers.simulator.scripted.cluster import GROUP
+from logproof.checkers.simulator.scripted.calls.work import GROUP
 from logproof.checkers.simulator.scripted.packets import FETCH
 from logproof.checkers.simulator.shrinking.causes import describe_known_faults
 from logproof.checkers.simulator.story import Line

@@ -33,6 +33,7 @@ class ServersRecord:
     stored: Mapping[str, list[Stored]] = field(default_factory=dict)
     """If a partition is missing, a symptom says why it could not be read."""
     log_starts: Mapping[str, int] = field(default_factory=dict)
+    log_ends: Mapping[str, int] = field(default_factory=dict)
     digest: str = ""
     """Of all messages with their times, and of all segments at the end."""
     symptoms: list[Symptom] = field(default_factory=list)

@@ -162,6 +162,7 @@ class Recovery:
         if found is None:
             return list(self._ends)
         self._record.stored = {name: [] for name in self._ends}
+        self._record.log_ends = self._ends
         for name, offset, key, *value in found:
             self._record.stored[name].append(Stored(int(offset), key, value[-1]))
         return self._update_log_starts()

@@ -106,7 +106,8 @@ def test_a_missing_conjunct_is_unknown_with_the_fields_that_matter(command):
     assert output.err.index("step: enter") < output.err.index("guessing")
 
 
-def test_a_guessed_conjunct_fails_verify_until_it_is_in_the_source():
+def test_a_guessed_conjunct_fails_verify_until_it_is_in_the_source(monkeypatch):
+    monkeypatch.setattr("logproof.checkers.prove.included.weakened_claims", lambda *_, **__: [])  # none are stored
     outcome = run_proof(proof_of(LACKING), OBLIGATIONS)
     assert outcome.verdict == "unknown"
     guess = Vocabulary(SPEC).function(outcome.problem.partition("Add to the inductive invariant:\n")[2])

@@ -58,6 +58,7 @@ def test_the_requests_of_one_connection_keep_their_order():
             (member,) = cluster.members
             with cluster.without_faults():
                 cluster.send(2)
+                assert len(cluster.poll(member)) == 2
             cluster.commit(member, {"orders-0": 1}, wait=False)
             cluster.commit(member, {"orders-0": 2})
             assert cluster.fetch_offsets() == {"orders-0": 2}

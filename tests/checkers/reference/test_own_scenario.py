@@ -26,7 +26,7 @@ def test_a_pass_states_its_bound(capsys):
 @pytest.mark.parametrize("check", [nothing_is_lost, lambda cluster: cluster.messages.lost == []])
 def test_one_fault_refutes_a_belief_about_acks_1(check):
     with pytest.raises(AssertionError, match=r"(?s)^the faults: [^;\n]+\n`at_the_end` fails: .*the state at"):
-        under_all_faults(2, at_the_end=check)(send_one_record)(acks=1)
+        under_all_faults(2, at_the_end=check)(send_one_record)(acks=1, allow=["lost_write"])
 
 
 def test_the_specs_find_a_bug_that_needs_a_fault():
@@ -78,7 +78,7 @@ def test_a_wrong_argument_is_refused(arguments, message):
 def test_a_last_send_that_does_not_wait_meets_faults_too():
     @under_all_faults(at_the_end=lambda cluster: cluster.messages.lost == [])
     def end_without_waiting():
-        with start_cluster("orders", acks=1, consumers=0) as cluster:
+        with start_cluster("orders", acks=1, consumers=0, allow=["lost_write"]) as cluster:
             cluster.run_for(10)
             cluster.send(wait=False)
 
@@ -87,7 +87,7 @@ def test_a_last_send_that_does_not_wait_meets_faults_too():
 
 
 def expect_no_loss(acks):
-    with start_cluster("orders", acks=acks, consumers=0) as cluster:
+    with start_cluster("orders", acks=acks, consumers=0, allow=["lost_write"]) as cluster:
         cluster.send()
         cluster.run_for(5)
 

@@ -31,7 +31,13 @@ def test_the_next_owner_begins_at_what_was_committed_by_hand(protocol):
 
 @pytest.mark.parametrize("has_group", [False, True])
 def test_a_seek_repeats_or_skips_records(has_group):
-    with start_cluster("orders", consumers=int(not has_group), members=int(has_group), by_hand=True) as cluster:
+    with start_cluster(
+        "orders",
+        consumers=int(not has_group),
+        members=int(has_group),
+        by_hand=True,
+        allow=["missed_by_group"] * has_group,
+    ) as cluster:
         (consumer,) = cluster.consumers + cluster.members
         cluster.send(4)
         cluster.seek(consumer, "orders-0", 3)
@@ -43,7 +49,13 @@ def test_a_seek_repeats_or_skips_records(has_group):
 
 
 def test_a_commit_of_a_chosen_offset_leaves_the_position():
-    with start_cluster("orders", members=1, by_hand=True, consumer_settings=KIP_848 | NO_AUTO_COMMIT) as cluster:
+    with start_cluster(
+        "orders",
+        members=1,
+        by_hand=True,
+        consumer_settings=KIP_848 | NO_AUTO_COMMIT,
+        allow=["commit_before_processing"],
+    ) as cluster:
         (member,) = cluster.members
         cluster.send(3)
         for offset in (3, 1):

@@ -109,7 +109,7 @@ def test_a_commit_of_what_is_processed_holds():
 
 
 def test_a_commit_of_what_is_only_polled_fails():
-    with pytest.raises(AssertionError, match="no member has processed message 1 at offset 1"):
+    with pytest.raises(AssertionError, match="beyond message 1 at offset 1, which it has got and not processed"):
         process_one_and_crash(2)
 
 

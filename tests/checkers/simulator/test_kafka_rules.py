@@ -2,22 +2,28 @@
 
 import pytest
 
+from logproof.checkers.account.facts import LAST_REPLICA_LOST
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.reference.scenes.catalogue import ALL_SCENES
 from logproof.checkers.results.rule_names import RULE_NAMES
+from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.bugs import FACTS, bugs_with
+from logproof.checkers.simulator.departures import LEADS_TO, Departures, Replayed
 from logproof.checkers.simulator.finding_needs import BEYOND_SCENARIOS, NEEDS, missing_findings
 from logproof.checkers.simulator.kafka_rules import HARMFUL_RULES, RULES, is_harm, with_switches
 from logproof.checkers.simulator.saved.scripted_run import read_scripted_run, save_scripted_run
 from logproof.checkers.simulator.scripted.cluster import DIRECTOR
 from logproof.checkers.simulator.scripted.surroundings import setting
 from logproof.checkers.simulator.story.whole_run import find_violation
+from logproof.cli.simulate.property_names import property_names
 from logproof.simulator import (
     ALL_CHECKS,
     Check,
+    CloseConsumer,
     Kill,
     Property,
     Scenario,
+    Send,
     Simulation,
     Topic,
     cluster_with,
@@ -108,6 +114,57 @@ def test_a_wrong_step_that_no_rule_of_kafka_explains_still_counts():
     assert not is_harm(simulation.violation)
 
 
+def with_bug(bug, **options):
+    """A simulation that has a bug beside Kafka's rules, as after an edit of the reference."""
+    system = cluster_with(Topic("orders", partitions=2), consumers=0, **options)
+    return Simulation(Scenario(with_switches(system, [bug] if bug else [])))
+
+
+@pytest.mark.parametrize(("bug", "verdict"), [(None, "holds"), ("append_below_min_isr", "violated")])
+def test_a_rule_of_groups_leaves_the_spec_of_replication_on(bug, verdict):
+    simulation = with_bug(bug, members=2, protocol="cooperative")
+    simulation.run_for(300)
+    simulation.apply(CloseConsumer(202, downtime_ms=400))
+    for _ in range(200):
+        simulation.apply(Send())
+        simulation.run_for(5)
+    assert not simulation.has_failed()
+    assert f"later steps of group g, by the specs: {HAS_DEPARTED}" in explain(simulation)
+    simulation.apply(Kill((1, 2)))
+    simulation.run_for(600)
+    simulation.apply(Send())
+    simulation.run_for(100)
+    simulation.heal()
+    assert simulation.verdict == verdict
+
+
+def test_a_rule_of_consumers_is_not_blamed_for_a_bug_of_replication():
+    simulation = with_bug("high_watermark_below_min_isr", members=1, protocol="eager")
+    simulation.run_for(300)
+    simulation.apply(Send(records=2))
+    simulation.run_for(250)
+    simulation.apply(Kill((1, 2)))
+    simulation.apply(Send(records=2))
+    simulation.run_for(600)
+    assert simulation.violation.property == "leader_advance_high_watermark"
+
+
+@pytest.mark.parametrize(
+    ("replayed", "counts", "has_verdict"),
+    [(Replayed.SHOWS, True, True), (Replayed.IS_GONE, False, True), (Replayed.DOES_NOT_FIT, False, False)],
+)
+def test_a_refused_step_has_no_verdict_if_no_replay_fits(replayed, counts, has_verdict):
+    refused = Property("GRP-1", "some_step", "it is allowed", "spec").violated("it is not", Place(group="g"))
+    departures = Departures(lambda _violation, _rules: replayed, lambda: list(RULES))
+    assert departures.counting([refused]) == [refused] * counts
+    assert all(gap.rule for gap in departures.gaps()) == has_verdict
+
+
+def test_each_rule_that_leads_to_a_property_exists():
+    assert LEADS_TO.keys() <= RULES.keys()
+    assert {name for names in LEADS_TO.values() for name in names} <= set(property_names())
+
+
 @pytest.mark.parametrize("protocol", ["eager", "cooperative", "consumer"])
 def test_the_specs_follow_a_run_in_which_no_rule_of_kafka_decides(protocol):
     with start_cluster(members=2, protocol=protocol) as cluster:
@@ -121,7 +178,7 @@ def test_the_specs_follow_a_run_in_which_no_rule_of_kafka_decides(protocol):
     [
         ({0: "nothing", 1: "nothing"}, "holds"),
         ({0: "disk", 1: "nothing"}, "violated"),
-        ({0: "disk", 1: "disk"}, "unknown"),
+        ({0: "disk", 1: "disk"}, "violated"),
     ],
 )
 def test_the_last_known_leader_is_to_blame_only_if_another_replica_had_the_records(killed, verdict):
@@ -132,6 +189,8 @@ def test_the_last_known_leader_is_to_blame_only_if_another_replica_had_the_recor
         cluster.run_for(400)
     cluster.heal()
     assert (cluster.partition().leader, cluster.verdict) == (0, verdict)
+    is_destroyed = set(killed.values()) == {"disk"}
+    assert (LAST_REPLICA_LOST in str(cluster.violation)) == is_destroyed
 
 
 def test_a_users_own_check_counts_after_a_rule_has_changed_a_decision():

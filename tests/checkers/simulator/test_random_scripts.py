@@ -5,6 +5,7 @@ from contextlib import suppress
 
 import pytest
 
+from logproof.checkers.account.definition import KINDS
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.simulator.saved.scripted_run import read_scripted_run, save_scripted_run
 from logproof.checkers.simulator.scripted.packets import ALL_APIS
@@ -211,7 +212,7 @@ def run_script(seed, folder):
     chance = random.Random(seed)  # noqa: S311
     topics, arguments = draw_arguments(chance)
     print(topics, arguments)
-    cluster = attempt(lambda: start_cluster(*topics, **arguments))
+    cluster = attempt(lambda: start_cluster(*topics, **arguments, allow=KINDS))
     if cluster is None:
         return
     cluster.wait_ms = 1000

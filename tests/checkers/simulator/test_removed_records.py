@@ -3,6 +3,7 @@
 import pytest
 
 from logproof import check_history
+from logproof.checkers.account.allowed import Policy
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.reference.transactions.checks.transactions import Transactions
 from logproof.model.client.applications import Polled
@@ -67,7 +68,7 @@ def test_the_histories_that_a_test_gets_say_what_was_removed(removal):
 
 @pytest.mark.parametrize("removal", REMOVALS)
 def test_the_history_of_transactions_is_judged(removal):
-    with read_and_remove(removal, transactions=2) as cluster:
+    with read_and_remove(removal, transactions=2, allow=["missed_by_group"] * (removal == "retention")) as cluster:
         pass
     (recorder,) = cluster.check(Transactions).recorders()
     assert "txn" in {event.function for _, event in recorder.events()}
@@ -92,6 +93,7 @@ def play_drawn_removals(seed):
     }
     topic = Topic("orders", partitions=choices.between(1, 2, "partitions"), replication_factor=3)
     with start_cluster(topic, seed=seed, broker_settings=SAFE_BROKERS | OFTEN, **clients, **options) as cluster:
+        cluster._allow(Policy.BY_SETTINGS)
         readers = [*cluster.consumers, *cluster.members[:1], *cluster.processors[:1]]
         for _ in range(4):
             ms = choices.pick((20, 150, 400), "duration")

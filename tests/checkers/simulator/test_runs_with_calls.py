@@ -60,7 +60,7 @@ def test_a_producer_that_aborts_in_place_of_a_commit_is_found(monkeypatch):
     cluster.deployment.transactional_senders[0].transactions[0].is_committed = True
     cluster.heal()
 
-    assert cluster.violation.property == "producers_are_told_the_outcome"
+    assert [one.property for one in cluster.violations] == ["lost_write", "producers_are_told_the_outcome"]
 
 
 @pytest.mark.parametrize(

@@ -72,7 +72,7 @@ def test_the_history_shows_what_acks_1_loses(acks, verdict):
     simulation.apply(Isolate(Leader("orders")))
     simulation.run_for(1000)
     simulation.heal()
-    assert (simulation.verdict, logproof.check_history(simulation.history).verdict) == ("holds", verdict)
+    assert (simulation.verdict, logproof.check_history(simulation.history).verdict) == (verdict, verdict)
 
 
 def test_a_condition_that_never_comes_true_ends_the_wait():

@@ -8,9 +8,10 @@ from logproof import simulator as s
 LEADER = s.Leader("orders")
 
 
-def begin(*topics, faults=(), **features):
+def begin(*topics, faults=(), allow=(), **features):
     """A cluster to which a producer has been sending for 200 ms."""
-    simulation = s.Simulation(s.Scenario(s.cluster_with(*topics, **features), [s.Send(when=s.Every(20))], faults))
+    scenario = s.Scenario(s.cluster_with(*topics, **features), [s.Send(when=s.Every(20))], faults)
+    simulation = s.Simulation(scenario, allow=allow)
     simulation.run_for(200)
     return simulation
 
@@ -36,13 +37,13 @@ def orders(**settings):
 
 @pytest.mark.parametrize(("acks", "loses"), [("all", False), (1, True)])
 def test_a_leader_that_is_cut_off_loses_what_it_has_acknowledged_alone(acks, loses):
-    simulation = begin(acks=acks)
+    simulation = begin(acks=acks, allow=["lost_write"] * loses)
     simulation.apply(s.Isolate(LEADER))
     verdict, messages = end(simulation, 800)
     assert (verdict, bool(messages.lost)) == ("holds", loses)
     assert messages.consumed == messages.stored
     assert ("a producer has no acks=all" in s.explain(simulation)) == loses
-    assert (f"faults allow: {len(simulation.messages.lost)} of " in s.explain(simulation)) == loses
+    assert (f"as this run allows: {len(simulation.messages.lost)} of " in s.explain(simulation)) == loses
     assert ("lost_write" in logproof.check_history(simulation.history).anomalies) == loses
 
 
@@ -71,7 +72,8 @@ def test_the_high_watermark_stands_still_below_min_insync_replicas(bug, expected
 
 @pytest.mark.parametrize("is_unclean", [False, True])
 def test_an_unclean_election_trades_acknowledged_records_for_availability(is_unclean):
-    simulation = begin(orders(min_insync_replicas=1, unclean_leader_election_enable=is_unclean))
+    topic = orders(min_insync_replicas=1, unclean_leader_election_enable=is_unclean)
+    simulation = begin(topic, allow=["lost_write"] * is_unclean)
     simulation.apply(s.Stop((1, 2), 700))
     simulation.run_for(690)
     simulation.apply(s.Stop(LEADER))
@@ -125,7 +127,7 @@ def test_a_voter_asks_before_it_disturbs(bug, disturbs):
 
 @pytest.mark.parametrize(("acks", "repeats"), [("all", False), (1, True)], ids=["idempotent", "not idempotent"])
 def test_a_retry_after_a_lost_response_is_written_once(acks, repeats):
-    simulation = begin(acks=acks)
+    simulation = begin(acks=acks, allow=["duplicate"] * repeats)
     simulation.apply(s.Isolate(LEADER, 100, from_=s.Role.CLIENTS, only="sent"))
     verdict, messages = end(simulation, 500)
     assert (verdict, messages.acknowledged) == ("holds", messages.sent)

@@ -56,7 +56,7 @@ def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
 )
 def test_a_rare_order_of_events_raises_no_alarm(name, rule):
     _, lines = logproof("replay", Path(__file__).with_name("right_runs") / f"{name}.json")
-    assert f"the run does not violate {rule}; all its events are still possible" in lines[0]
+    assert f"the run does not violate {rule};" in lines[0]
 
 
 def test_processors_that_can_not_write_to_one_partition_keep_the_others_busy():
@@ -103,7 +103,7 @@ def test_what_can_not_run_is_refused(capsys, tmp_path, monkeypatch, arguments, s
 )
 def test_inputs_of_weak_producers_may_be_lost_or_repeated(acks, fault):
     system = s.cluster_with(acks=acks, transactions=1, consumers=0)
-    simulation = s.Simulation(s.Scenario(system, [s.Send(when=s.Every(30))]))
+    simulation = s.Simulation(s.Scenario(system, [s.Send(when=s.Every(30))]), allow=["lost_write", "duplicate"])
     simulation.run_for(150)
     simulation.apply(fault)
     simulation.run_for(900)

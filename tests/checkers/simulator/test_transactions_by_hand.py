@@ -163,7 +163,7 @@ def test_a_commit_in_a_transaction_can_cover_what_is_not_processed(protocol):
             cluster.send_offsets_to_transaction(producer, member)
             cluster.commit_transaction(producer)
 
-    with pytest.raises(AssertionError, match="no member has processed message 1"):
+    with pytest.raises(AssertionError, match="beyond message 1 at offset 1, which it has got and not processed"):
         commit_all_after_the_first()
 
 

@@ -11,6 +11,7 @@ from logproof.checkers.reference.bugs import SavedBugRun, all_bugs
 from logproof.checkers.reference.cluster.fuzzers import aimed_faults, fault_table
 from logproof.checkers.reference.cluster.fuzzers.outcome import TOLERANCES, UNFOLLOWED
 from logproof.checkers.reference.fuzzers import FUZZERS, LOG_BUGS
+from logproof.checkers.reference.offsets.rules import COMMITS_COVER_ONLY_PROCESSED_RECORDS
 from logproof.checkers.results.model_exceptions import NODES_RAISE_NO_EXCEPTION
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.seeds import run_seeds
@@ -18,7 +19,6 @@ from logproof.checkers.search.subject import Outcome
 from logproof.checkers.search.table import Seeds
 from logproof.checkers.simulator.bugs import HARMLESS, PARTS, bugs_with
 from logproof.checkers.simulator.result import Result as Counts
-from logproof.checkers.simulator.scenario import ONLY_PROCESSED_RECORDS
 from logproof.checkers.verify import bug_search, catalogue, fuzzing
 from logproof.checkers.verify.check import Goals
 from logproof.checkers.verify.results.runner import Backlog, Result, run_one
@@ -187,7 +187,7 @@ def test_the_gate_examines_every_property():
     # A schedule comes from the spec, so no random run has one.
     due = {rule for rule in properties_in(*packages) if rule.check != "schedule"}
     due.discard(NODES_RAISE_NO_EXCEPTION)  # it only names a crash of the model, and is evidence for no clause
-    due.remove(ONLY_PROCESSED_RECORDS)  # only a scenario can commit before it processes
+    due.remove(COMMITS_COVER_ONLY_PROCESSED_RECORDS)  # only a scenario can commit before it processes
     for seed, name in sorted((seed, name) for name, fuzzer in FUZZERS.items() for seed in range(fuzzer.seeds.gate)):
         if any(rule.guarantee in FUZZERS[name].guarantees for rule in due):
             examined = run_seeds(FUZZERS[name].with_bug(), range(seed, seed + 1)).examined

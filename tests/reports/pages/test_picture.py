@@ -113,7 +113,7 @@ def test_a_saved_run_gets_the_same_picture(bug, summary, tmp_path):
 
 @pytest.mark.parametrize("removal", [{"is_compacted": True}, {"retention_ms": 100}])
 def test_truncation_retention_and_compaction_of_a_right_run_lose_nothing(removal):
-    with start_cluster(Topic("orders", replicas=(0, 1, 2), **removal)) as cluster:
+    with start_cluster(Topic("orders", replicas=(0, 1, 2), **removal), allow=["passed_over"]) as cluster:
         views = cluster.watch(lambda: view_of(cluster.state, Place("orders", 0)))
         cluster.send(12, key=1)
         cluster.apply(Isolate(0, duration_ms=500))

@@ -13,6 +13,7 @@ from logproof.checkers.reference.cluster.checks.anomalies import find_anomalies
 from logproof.checkers.reference.cluster.checks.clients import Clients, Resets, Writes
 from logproof.checkers.reference.cluster.checks.deadlines import Deadlines
 from logproof.checkers.reference.cluster.checks.healing import ClusterHealing, QuorumHealing
+from logproof.checkers.reference.cluster.checks.records import RecordAccount
 from logproof.checkers.reference.cluster.checks.rules import Rules
 from logproof.checkers.reference.cluster.checks.services import Services
 from logproof.checkers.reference.cluster.checks.specs import (
@@ -47,7 +48,7 @@ SPECS: Final[Checks] = (
     ExactlyOnceSpecs,
 )
 """The checks that let compiled specs follow each step."""
-WITHOUT_SPECS: Final[Checks] = (
+RULES_AND_HISTORIES: Final[Checks] = (
     Rules,
     Deadlines,
     Resets,
@@ -62,7 +63,9 @@ WITHOUT_SPECS: Final[Checks] = (
     Replicas,
     Controllers,
 )
-ALL_CHECKS: Final[Checks] = *SPECS, *WITHOUT_SPECS, Services
+# The account of records comes last, since another violation says more about the cause.
+WITHOUT_SPECS: Final[Checks] = *RULES_AND_HISTORIES, RecordAccount
+ALL_CHECKS: Final[Checks] = *SPECS, *RULES_AND_HISTORIES, Services, RecordAccount
 BROKER_CHECKS: Final[Checks] = brokers_alone.BROKER_CHECKS
 """The checks of a run in which an outside client upsets the applications."""
 

@@ -86,6 +86,8 @@ class Rules(Check):
         last = dict[int, tuple[int, list[int]]]()  # by producer id: its last epoch, and the offsets of its batches
         headers = [batch.header for batch in replica.log.all_batches() if batch.header.producer_id >= 0]
         for header in headers:
+            if header.is_transactional:
+                continue
             epoch, offsets = last.get(header.producer_id, (header.producer_epoch, []))
             if epoch != header.producer_epoch:
                 offsets = []

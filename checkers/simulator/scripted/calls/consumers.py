@@ -1,10 +1,9 @@
 """The calls that a test makes in the place of a consumer's application."""
 
 from abc import abstractmethod
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Final
 
@@ -12,6 +11,7 @@ from logproof.checkers.simulator.run import subscribed_topics
 from logproof.checkers.simulator.scripted.application_calls import find_consumer
 from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.calls.steering import Steering
+from logproof.checkers.simulator.scripted.calls.work import EndOfSteps, Unmarked, Work
 from logproof.checkers.simulator.scripted.views import GroupView, ListenerCall, Revocation
 from logproof.checkers.simulator.statistics.messages import Messages
 from logproof.model.deployment import System
@@ -21,17 +21,6 @@ lazy from logproof.checkers.simulator.scripted.failures import ImpossibleStep
 POLL_MS: Final = 100
 Polled = list[tuple[int, int | None]]
 """The offset and the message of some records. A tombstone has None."""
-
-
-@dataclass(slots=True)
-class Work:
-    """What the members have done with the messages of their polls by hand."""
-
-    waiting: Counter[tuple[int, int | None]] = field(default_factory=Counter)
-    """How often a member has polled a message and not processed it."""
-    processed: set[int | None] = field(default_factory=set)
-    moved: set[str] = field(default_factory=set)
-    """The partitions in which a position may pass offsets that no poll shows, by a seek or for a transaction."""
 
 
 def subscription_of(system: System, call: str, topics: object) -> tuple[str, ...]:
@@ -67,6 +56,8 @@ def without_listeners(system: System) -> System:
 class Consumers(Steering):
     """The calls of `Consumer`. A partition has a name such as "orders-0"."""
 
+    _is_by_hand = False
+
     @cached_property
     def _work(self) -> Work:
         return Work()
@@ -87,30 +78,37 @@ class Consumers(Steering):
         """With `by_hand=True`: the offset and the message of each new record, or none if the time is up first.
 
         With `processed=False`, a member has processed a message only after `mark_processed`. The run is violated if
-        the test ends with a committed offset beyond a message that no member has processed.
+        the group commits beyond a message that no member processes before the test ends.
         """
         is_member = self._is_member(consumer)
         if not (processed or is_member):
             raise ValueError(f"poll: processed=False: consumer {consumer} has no group; use one of `members`")
         self.note(f"the test: poll({consumer})")
         records = self._poll(consumer, within_ms)
-        messages = [message for _, message in records if message is not None and is_member]
-        if processed:
-            self._work.processed.update(messages)
-        else:
-            self._work.waiting.update((consumer, message) for message in messages)
+        if not processed:
+            first = len(self._polled_by(consumer, None)) - len(records)
+            life = self._life_of(consumer)
+            numbered = enumerate((message for _, message in records), first)
+            self._work.unmarked += (Unmarked(consumer, at, one, life) for at, one in numbered if one is not None)
         return records
 
     @checks_types
     def mark_processed(self, member: int, *messages: int) -> None:
-        """Say that a member has processed messages that it has got from `poll(member, processed=False)`."""
-        work = self._work
+        """Say that a member has processed messages that it has got from `poll(member, processed=False)`.
+
+        Raises ValueError if the process that has polled them was killed, since their work has died with it.
+        """
+        self._require_member(member, "it has nothing to mark")
+        unmarked = self._work.unmarked
+        life = self._life_of(member)
         for message in messages:
-            if not work.waiting[member, message]:
-                waiting = [one for node, one in work.waiting.elements() if node == member]
+            polls = [one for one in unmarked if (one.member, one.message) == (member, message)]
+            if not polls:
+                waiting = [one.message for one in unmarked if one.member == member]
                 raise ValueError(f"mark_processed: message {message}: the unprocessed ones of {member} are {waiting}")
-            work.waiting[member, message] -= 1
-            work.processed.add(message)
+            if life is None or polls[-1].life != life:
+                raise ImpossibleStep(f"consumer {member} was killed after it had polled message {message}")
+            unmarked.remove(polls[-1])
         self.note(f"the test: mark_processed({member}, {list(messages)})")
 
     @checks_types
@@ -120,7 +118,6 @@ class Consumers(Steering):
         self._require_offsets({partition: offset})
         self.note(f"the test: seek({consumer}, {partition}, {offset})")
         self._seek(consumer, partition, offset)
-        self._work.moved.add(partition)
 
     @checks_types
     def commit(self, member: int, offsets: Mapping[str, int] | None = None, *, wait: bool = True) -> Error | None:
@@ -134,7 +131,10 @@ class Consumers(Steering):
         self._require_member(member, "it can't commit")
         self._require_offsets(offsets or {})
         self.note(f"the test: commit({member}{f', {dict(offsets)}' if offsets else ''})")
-        return self._commit(member, offsets or {}, wait=wait)
+        error = self._commit(member, offsets or {}, wait=wait)
+        if error is Error.NONE:
+            self._work.note_commit(member, offsets or {}, len(self._polled_by(member, None)))
+        return error
 
     @checks_types
     def alter_offsets(self, offsets: Mapping[str, int]) -> Error:
@@ -146,9 +146,7 @@ class Consumers(Steering):
             raise ValueError(f'offsets={offsets!r}: must have at least one offset, as in {{"orders-0": 3}}')
         self._require_offsets(offsets)
         self.note(f"the test: alter_offsets({dict(offsets)})")
-        error = self._alter_offsets(offsets)
-        self._work.moved.update(() if error else offsets)
-        return error
+        return self._alter_offsets(offsets)
 
     @checks_types
     def pause(self, consumer: int, *partitions: str) -> None:
@@ -260,28 +258,30 @@ class Consumers(Steering):
 
     # -- what the verdict and `messages` need to know
 
-    def _find_unprocessed(self) -> Iterator[str]:
-        """The commits beyond what is processed. Call it before the members work by themselves. Raises TimeoutError."""
-        work = self._work
-        if not work.waiting:  # it keeps the messages that were processed later
+    def _end_work(self) -> None:
+        """Note what the test has committed. Call it before the members work by themselves. Raises TimeoutError."""
+        if not self._is_by_hand or not self.members:
             return
-        for name, committed in self.fetch_offsets().items():
-            polled = sorted(
-                {offset: one for node in self.members for offset, one in self.polled_by(node, name)}.items()
-            )
-            start = f"the group has committed offset {committed} of {name}, but no member has"
-            for offset, message in polled:
-                if offset < committed and message is not None and message not in work.processed:
-                    yield f"{start} processed message {message} at offset {offset}"
-            if polled and committed > polled[-1][0] + 1 and name not in work.moved:
-                yield f"{start} polled offset {polled[-1][0] + 1}"
+        if self._work.unmarked:  # the coordinator may be down
+            self.end_faults()
+        committed = self.fetch_offsets() if self._work.unmarked else self._peek_at_offsets()
+        polled = {member: len(self._polled_by(member, None)) for member in self.members}
+        self._work.end = EndOfSteps(self.now, committed, polled, {one: self._life_of(one) for one in self.members})
 
     def _without_unprocessed(self, messages: Messages) -> Messages:
         processed = list(messages.processed)
-        for _, message in self._work.waiting.elements():
-            if message in processed:
-                processed.remove(message)
+        for unmarked in self._work.unmarked:
+            if unmarked.message in processed:
+                processed.remove(unmarked.message)
         return replace(messages, processed=processed)
+
+    @abstractmethod
+    def _life_of(self, member: int) -> Hashable:
+        """A value that changes when the member's process is killed. It is None while the member is down."""
+
+    @abstractmethod
+    def _peek_at_offsets(self) -> dict[str, int]:
+        """The committed offsets, without letting time pass. There are none while the group has no coordinator."""
 
     @abstractmethod
     def _owned_by(self, member: int) -> list[str]: ...

@@ -1,15 +1,17 @@
 """The transactions that a test carries out call by call, and a reader of what they have written."""
 
 from abc import abstractmethod
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
 from typing import Any, Final, Literal, NamedTuple
 
+from logproof.checkers.account import facts
 from logproof.checkers.simulator.history.log_tracker import COORDINATOR_TOPICS
 from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.calls.consumers import Consumers
+from logproof.checkers.simulator.scripted.calls.work import Transaction, account_of_outputs
 from logproof.model.client.fetcher import ConsumerSettings, Position
 from logproof.model.deployment import System
 from logproof.model.protocol import OUTPUT_TOPIC, Error, Fetched
@@ -60,6 +62,10 @@ class Transactions(Consumers):
         """By their producers."""
         return {}
 
+    @cached_property
+    def _commit_calls(self) -> list[tuple[Transaction, Call]]:
+        return []
+
     @property
     def transactional_producers(self) -> list[int]:
         """Their nodes, in the order of their ids in `start_cluster`."""
@@ -89,7 +95,6 @@ class Transactions(Consumers):
         if topic != OUTPUT_TOPIC and self._names.find_topic(topic).is_compacted:
             raise ValueError(f"send_in_transaction: topic={topic!r}: must not be compacted, since it takes no key")
         call = self._begin(producer, "send", message=message, topic=topic, partition=partition)
-        self._work.moved.add(f"{topic}-{partition}")
         return self._wait_for(call) if wait else None
 
     @checks_types
@@ -183,6 +188,55 @@ class Transactions(Consumers):
             problem = "is in a transaction; commit or abort it" if verb == "begin" else "needs begin_transaction"
             raise ValueError(f"producer {producer} {problem} first")
 
+    def _note_work(self, call: Call) -> None:
+        work = self._work
+        if call.verb == "begin":
+            work.transactions.append(Transaction(call.producer))
+        transaction = next((one for one in reversed(work.transactions) if one.producer == call.producer), None)
+        if transaction is None:
+            return
+        transaction.is_open = transaction.is_open and call.verb in ("begin", "send", "offsets")
+        if call.verb not in ("send", "offsets", "commit"):
+            return
+        if call.verb == "commit":
+            self._commit_calls.append((transaction, call))
+            return
+        polled = {member: len(self._polled_by(member, None)) for member in self.members}
+        transaction.polled = {member: range(work.committed_polls[member], count) for member, count in polled.items()}
+        if call.verb == "send":
+            transaction.outputs.append((f"{call.topic}-{call.partition}", call.message))
+            if call.topic == OUTPUT_TOPIC and transaction.member is None:
+                transaction.member = self._member_with(call.message)
+        else:
+            transaction.member = call.member
+            transaction.offsets |= call.offsets
+
+    def _member_with(self, message: int) -> int | None:
+        """The member that has polled a message by hand and will commit it by hand, if there is one."""
+        groups = self._names.system.cluster.groups
+        if not self._is_by_hand or any(group.enable_auto_commit for group in groups):
+            return None
+        for member in self.members:
+            if message in (one for _, one in self._polled_by(member, None)[self._work.committed_polls[member] :]):
+                return member
+        return None
+
+    def _add_facts(self, partitions: Sequence[facts.Partition]) -> Iterator[facts.Partition]:
+        """Complete the account of records with what only the test knows, and with the outputs of its transactions."""
+        work = self._work
+        for transaction, call in self._commit_calls:
+            result = self._result_of(call)
+            transaction.is_committed = None if result is None else result is Error.NONE
+        work.add_to(partitions)
+        outputs = list(work.committed_outputs())
+        for name in dict.fromkeys(name for name, _ in outputs):
+            if stored := self._outputs_in(name):
+                yield account_of_outputs(*stored, (message for other, message in outputs if other == name))
+
+    @abstractmethod
+    def _outputs_in(self, partition: str) -> tuple[facts.Partition, list[int]] | None:
+        """A partition at the end, with the numbers of its committed transactions. None if its topic was deleted."""
+
     def _begin(self, producer: int, verb: Verb, **fields: Any) -> Call:
         if (earlier := self._timed_out_calls.get(producer)) is not None:
             if verb not in (earlier.verb, "init"):
@@ -192,6 +246,7 @@ class Transactions(Consumers):
                 return earlier
         self._require_turn(producer, verb)
         call = Call(len(self._transaction_calls), producer, verb, **fields)
+        self._note_work(call)
         self.note(f"the test: {NAMES[verb]}({', '.join(map(str, (producer, *fields.values())))})")
         self._make_call(call)
         self._transaction_calls.append(call)

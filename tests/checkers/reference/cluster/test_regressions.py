@@ -37,9 +37,9 @@ from tests.checkers.reference.named_choices import named_choices
 LOG_START = 127
 
 
-def start_aged_cluster(topic, **options):
+def start_aged_cluster(topic, allow=(), **options):
     """Retention has removed all records before LOG_START."""
-    cluster = ScriptedCluster(cluster_with(topic, **options), checks=CHECKS_FOR_ANY_SIZE)
+    cluster = ScriptedCluster(cluster_with(topic, **options), checks=CHECKS_FOR_ANY_SIZE, allow=allow)
     for partition in cluster.cluster.partitions.values():
         start_logs_at(partition, LOG_START)
     resume_checks(cluster, LOG_START)
@@ -48,7 +48,7 @@ def start_aged_cluster(topic, **options):
 
 def test_a_consumer_is_truncated_to_the_start_of_an_aged_log():
     topic = Topic(replication_factor=2, replicas=(0, 1), min_insync_replicas=1, unclean_leader_election_enable=True)
-    with start_aged_cluster(topic) as cluster:
+    with start_aged_cluster(topic, allow=["lost_write"]) as cluster:
         (consumer,) = cluster.deployment.consumers
         cluster.run_for(100)
         cluster.apply(Kill(1))

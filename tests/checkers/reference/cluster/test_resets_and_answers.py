@@ -87,7 +87,12 @@ def test_a_reset_to_latest_without_a_committed_offset_excuses_the_records_that_i
 def test_a_position_from_a_seek_that_the_leader_refuses_is_a_cause():
     settings = {"auto.offset.reset": "latest", "enable.auto.commit": False}
     with start_cluster(
-        members=2, late_members=1, consumers=0, by_hand=True, consumer_settings=KIP_848 | settings
+        members=2,
+        late_members=1,
+        consumers=0,
+        by_hand=True,
+        consumer_settings=KIP_848 | settings,
+        allow=["missed_by_group"],
     ) as cluster:
         first, second = cluster.members
         cluster.run_for(100)

@@ -61,4 +61,6 @@ def test_an_injected_bug_is_found(monkeypatch: pytest.MonkeyPatch, injected: Any
     is_drawn = isinstance(order, RunOptions)
     runs = ((n, simulate(n, order) if is_drawn else s.Simulation(order, n).run()) for n in (seed, *range(300)))
     found = ((number, violation) for number, simulation in runs for violation in simulation.violations)
-    print(next(number for number, it in found if problem == it.property))
+    first = next((number for number, it in found if problem == it.property), None)
+    assert first is not None
+    print(first)

@@ -2,6 +2,7 @@
 
 No step races with another one: after each, the cluster becomes quiet, and the test looks at it. Assignors may give
 a member any partition, so a program names a member by what it owns. The reference has Kafka's rules.
+A program seeks, commits and deletes at random, so it may skip records.
 
     python -m tests.systems.apache_kafka.scenarios.drawn_programs 0 200            # lists the differences
     python -m tests.systems.apache_kafka.scenarios.drawn_programs 0 200 --record   # asks Kafka again first
@@ -16,6 +17,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from logproof import simulator
+from logproof.checkers.account.definition import KINDS
 from logproof.simulator import Coordinator, Leader, Topic, start_cluster
 from logproof.systems.apache_kafka.scenarios.settings import SCALE
 from tests.usual_settings import ASSIGNS_AT_ONCE, EARLIEST
@@ -96,7 +98,7 @@ class Player:
     def __init__(self, setup, kafka):
         options = self.options_for(dict(setup))
         topic = Topic("orders", partitions=options.pop("partitions"), replicas=tuple(BROKERS))
-        self.cluster = start_cluster(topic, kafka=kafka, corrected=False, **options)
+        self.cluster = start_cluster(topic, kafka=kafka, corrected=False, allow=KINDS, **options)
         self.setup = setup
         self.kafka = kafka
         self.members = self.cluster.members[: setup["members"] - setup["late_members"]]

@@ -8,6 +8,7 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
+from logproof.checkers.account.allowed import Policy
 from logproof.checkers.simulator.kafka_rules import IS_CORRECTED
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, ON_START, setting
 from logproof.simulator import (
@@ -669,6 +670,8 @@ def play(name, *, is_control, kafka=None, corrected=False):
 
     def direct(cluster):
         cluster.is_directed = True  # or the end of the `with` would shrink a violated run
+        if not cluster.is_on_kafka:
+            cluster._allow(Policy.BY_SETTINGS)  # as on Kafka, the verdict is about what Kafka promises
         clusters.append(cluster)
 
     with setting(DEFAULT_KAFKA, kafka), setting(IS_CORRECTED, corrected), setting(ON_START, direct):
