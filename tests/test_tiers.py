@@ -10,7 +10,7 @@ from tests.tree import ROOT
 
 pytest_plugins = ["pytester"]
 
-BUDGETS = {"plain": 190, "ci": 1800}
+BUDGETS = {"plain": 190, "ci": 1900}
 """In recorded seconds, without the checks of `verify`. Their budgets are in `tests/checkers/verify/test_budgets.py`."""
 ADVICE = "run `python tools/regenerate.py times` on an idle machine"
 

@@ -137,6 +137,7 @@ def test_a_cancelled_reassignment_does_not_complete(on_kafka, is_on_kafka):
 def calls_by_hand(protocol):
     settings = {"enable.auto.commit": False, "max.poll.records": 2}
     options = {"members": 2, "late_members": 1, "by_hand": True, "protocol": protocol}
+    options["allow"] = ["commit_before_processing"]  # the last commit is beyond what was polled
     with start_cluster("orders", consumer_settings=EARLIEST | settings, **options) as cluster:
         first, second = cluster.members
         cluster.send(5)
