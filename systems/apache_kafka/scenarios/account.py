@@ -25,6 +25,8 @@ ABOUT_RECORDS: Final = frozenset({
     "leaders_have_acknowledged_records",
 })  # fmt: skip
 """The rules for whole servers that say what the account of records says."""
+CAUSES: Final = ABOUT_RECORDS | {"commits_cover_processed_records", "polled_records_stay"}
+"""The finding that explains a violation of one of these also explains what the account finds."""
 OF_RECOVERY: Final = frozenset({
     "partitions_get_leaders", "servers_come_back", "no_transaction_hangs", "logs_can_be_read", "groups_catch_up",
     "consumers_catch_up", "consumers_rejoin", "rebalances_end", "transactions_recover",

@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.violation import Property, count_examined
 from logproof.checkers.search.subject import Outcome
+from logproof.checkers.simulator.kafka_rules import IS_CORRECTED
 from logproof.checkers.simulator.scripted.failures import RunDoesNotHold
 from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.surroundings import ON_RESULT, OTHER_SYSTEM, setting
@@ -104,8 +105,9 @@ def describe_result(clause: str, word: str, reason: str, kinds: str) -> str:
 def run_variant(stage: Stage, rule: Property, variant: Variant) -> Result:
     start = partial(stage.start, assigns_at_once=variant.assigns_at_once)
     remarks = list[str]()
+    without_rules = setting(IS_CORRECTED, value=True)  # Kafka has its own, and can't take those of the reference
     try:
-        with setting(OTHER_SYSTEM, start), setting(ON_RESULT, remarks.append), count_examined():
+        with setting(OTHER_SYSTEM, start), setting(ON_RESULT, remarks.append), without_rules, count_examined():
             variant.test()
     except NotOnKafka as skip:
         return Result("skipped", skip.reason)

@@ -56,7 +56,13 @@ from logproof.checkers.simulator.workload import Send
 from logproof.model.cluster.events import CleanLog
 from logproof.model.protocol import OUTPUT_TOPIC, Error, Fetched
 from logproof.systems.apache_kafka.clients.record import Symptom
-from logproof.systems.apache_kafka.scenarios.account import ABOUT_RECORDS, OF_RECOVERY, outputs_in, partitions_of
+from logproof.systems.apache_kafka.scenarios.account import (
+    ABOUT_RECORDS,
+    CAUSES,
+    OF_RECOVERY,
+    outputs_in,
+    partitions_of,
+)
 from logproof.systems.apache_kafka.scenarios.actions import apply_action
 from logproof.systems.apache_kafka.scenarios.application_calls import ApplicationCalls
 from logproof.systems.apache_kafka.scenarios.held_messages import HeldMessage, hold_message
@@ -256,10 +262,9 @@ class ClusterOnKafka(RealCluster, Sends, ChosenErrors, Transactions, Holds[HeldM
             for partition in (*partitions, *self._add_facts(partitions))
             for violation in violations_of(find_anomalies(partition, run.now), allowed, place_of(partition.name))
         ]
-        about_records = [symptom for symptom in self.symptoms if symptom.violation.property in ABOUT_RECORDS]
         if not found and not self.is_directed:
-            self.symptoms = [symptom for symptom in self.symptoms if symptom not in about_records]
-        finding = next((symptom.finding for symptom in about_records if symptom.finding), None)
+            self.symptoms = [symptom for symptom in self.symptoms if symptom.violation.property not in ABOUT_RECORDS]
+        finding = next((one.finding for one in self.symptoms if one.finding and one.violation.property in CAUSES), None)
         self.symptoms += (Symptom(violation, len(run.cluster.events), finding) for violation in found)
 
     def _life_of(self, member: int) -> Hashable:

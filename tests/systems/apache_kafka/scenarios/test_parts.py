@@ -6,6 +6,7 @@ import pytest
 
 from logproof.checkers.reference.scenes.catalogue import ALL_SCENES as SCENES
 from logproof.checkers.search.subject import Outcome
+from logproof.checkers.simulator.kafka_rules import IS_CORRECTED
 from logproof.checkers.simulator.scripted.cluster import start_reference
 from logproof.checkers.simulator.scripted.not_on_kafka import NotOnKafka
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, setting
@@ -128,7 +129,7 @@ def test_a_skipped_scenario_is_shown_and_is_no_evidence():
 
 @pytest.mark.real
 def test_each_scenario_of_the_core_passes_or_has_its_reason(on_kafka, tmp_path):
-    with setting(DEFAULT_KAFKA, None):
+    with setting(DEFAULT_KAFKA, None), setting(IS_CORRECTED, value=False):
         code, report = logproof_json(
             "verify", "--kafka", on_kafka.version, "--part", "scenarios", "--scripts", tmp_path
         )

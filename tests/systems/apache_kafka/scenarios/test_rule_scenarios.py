@@ -70,7 +70,6 @@ WITHOUT_STORED_ANSWER = {
 DIFFERENCES = {
     ("late_end", "rule"): {"verdict": "violated"},
     ("last_known_leader", "rule"): {"verdict": "violated"},
-    ("reused_topic_name", "rule"): {"verdict": "violated"},
 }
 """What the reference shows in the place of Kafka's answer. docs/reference/differences.md lists each."""
 HIDDEN_BY = {"poll_leaves_timer_running": ["early-auto-commit"]}
