@@ -406,3 +406,10 @@ def committed_offsets(run: Run, group_id: str) -> dict[int, int]:
     if coordinator is None or group_id not in coordinator.groups:
         return {}
     return {number: one.offset for number, one in coordinator.groups[group_id].state().committed.items()}
+
+
+def resets_of_processors(run: Run, partition: int) -> list[int]:
+    """The offsets at which the processors may have gone on because of auto.offset.reset=latest."""
+    consumer = run.system.consumer_of_processors
+    has_latest = consumer is not None and consumer.auto_offset_reset == "latest"
+    return [offset for _, offset in run.log_tracker.resets[partition] if has_latest]

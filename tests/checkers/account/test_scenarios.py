@@ -211,6 +211,18 @@ def test_a_share_group_must_get_each_record_after_its_start(corrected, found):
     assert simulation.verdict == ("violated" if found else "holds")
 
 
+@pytest.mark.parametrize(("allow", "verdict"), [([], "violated"), (["missed_by_group"], "holds")])
+def test_processors_with_latest_miss_what_comes_before_their_first_commit(allow, verdict):
+    cluster = start_cluster(consumers=0, transactions=2, consumer_settings={"auto.offset.reset": "latest"}, allow=allow)
+    cluster.apply(Kill(tuple(cluster.processors), duration_ms=100))
+    cluster.send(2)
+    cluster.run_for(1000)
+    cluster.send()
+    cluster.heal()
+    assert cluster.verdict == verdict
+    assert "auto.offset.reset=latest" in explain(cluster) or allow
+
+
 def test_simulate_names_the_seeds_in_which_the_settings_have_permitted_an_anomaly():
     code, report = logproof_json("simulate", "cluster", "--seeds", "2")
     assert code == 0

@@ -134,7 +134,10 @@ class Resets(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        return run.has_cluster and any(consumer.auto_offset_reset == "latest" for consumer in run.system.consumers)
+        if not run.has_cluster:
+            return False
+        consumers = filter(None, (*run.system.consumers, run.system.consumer_of_processors))
+        return any(consumer.auto_offset_reset == "latest" for consumer in consumers)
 
     @listener
     def receive_request(self, _broker: int, request_id: RequestId, request: Request, _now: int) -> None:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from math import inf
 
 from logproof.checkers.account import facts
-from logproof.checkers.simulator.actions import committed_offsets
+from logproof.checkers.simulator.actions import committed_offsets, resets_of_processors
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.applications import Delivered, Sent
 from logproof.model.client.fetcher import ConsumedRecord
@@ -160,7 +160,11 @@ def processors_of(run: Run, *, is_drained: bool) -> dict[int, facts.Reader]:
     has_reached_end = is_drained and settings.output_topic.name in run.cluster.metadata.state().topics
     readers = {
         number: facts.Reader(
-            name, has_reached_end=has_reached_end, committed=committed.get(number, 0), processes_once=True
+            name,
+            has_reached_end=has_reached_end,
+            committed=committed.get(number, 0),
+            processes_once=True,
+            latest_resets=resets_of_processors(run, number),
         )
         for number in inputs
     }

@@ -95,7 +95,8 @@ class OddRequests:
         part = protocol.FetchPartition(replica.partition, border.offset, epoch, border.bytes_max)
         rack = one_of(None, None, *replica.state().known.replicas)
         max_wait_ms = one_of(0, 0, 30)
-        yield protocol.FetchRequest((part,), max_wait_ms, rack, self.choices.flag("read_committed"))
+        min_bytes = border.bytes_max if max_wait_ms and rack is not None else 1
+        yield protocol.FetchRequest((part,), max_wait_ms, rack, self.choices.flag("read_committed"), min_bytes)
         yield protocol.ListOffsetsRequest((protocol.OffsetQuery(replica.partition, border.timestamp, epoch),))
         requested_epoch = self.choices.choose(known_epoch + 2, "leader epoch")  # up to one beyond the replica's
         yield protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(replica.partition, requested_epoch, epoch),))
