@@ -115,7 +115,12 @@ class Account:
             for (name, offset), count in outputs.items():
                 if count > 1:
                     problem = f"{reader.name} has written more than one output for {{}}"
-                    yield Anomaly("duplicate", describe(Record(name, offset)), problem, partition.diverges_because)
+                    # Retention that overtakes a reader resets its position, perhaps to an earlier offset of a replica.
+                    cause = partition.retention if offset < partition.start_offset else ""
+                    subject = describe(Record(name, offset))
+                    yield Anomaly(
+                        "duplicate", subject, problem, cause or reader.errs_because or partition.diverges_because
+                    )
 
     @staticmethod
     def is_passed_unprocessed(reader: Reader, record: Record, processed_ms: float) -> bool:
@@ -140,7 +145,7 @@ class Account:
         elif is_reset:
             cause = "auto.offset.reset=latest"
         else:
-            cause = reader.drops_work_because or partition.diverges_because
+            cause = reader.errs_because or partition.diverges_because
         if is_delivered and not is_reset:
             problem = f"{reader.name} has gone beyond {{}}, which it has got and not processed"
             yield Anomaly("commit_before_processing", describe(record), problem, cause)

@@ -57,8 +57,8 @@ class Reader:
     """Whether each processed delivery is an output, of which each input must have only one."""
     latest_resets: list[int] = field(default_factory=list)
     """The offsets at which it has gone on because of auto.offset.reset=latest."""
-    drops_work_because: str = ""
-    """The setting that lets it pass a record which it has not processed, if there is one."""
+    errs_because: str = ""
+    """The setting or the fault outside the partition that lets it skip a record or repeat an output, if any."""
 
 
 @dataclass(slots=True)

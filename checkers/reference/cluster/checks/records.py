@@ -155,7 +155,7 @@ class RecordAccount(Check):
             reader.has_reached_end = is_drained
             if isinstance(who, str) and who in groups:
                 reader.committed = committed[who].get(number, 0)
-                reader.drops_work_because = COMMITS_FIRST if groups[who].commits_before_processing else ""
+                reader.errs_because = COMMITS_FIRST if groups[who].commits_before_processing else ""
             elif isinstance(who, str):
                 stored_records.name_deliveries(reader, partition)
             partition.readers.append(reader)

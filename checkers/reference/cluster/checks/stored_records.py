@@ -158,12 +158,15 @@ def processors_of(run: Run, *, is_drained: bool) -> dict[int, facts.Reader]:
     inputs = (number for number, topic in log_tracker.topics.items() if topic.name in settings.group.topics)
     committed = committed_offsets(run, settings.group.group_id)
     has_reached_end = is_drained and settings.output_topic.name in run.cluster.metadata.state().topics
+    others = (number for number in log_tracker.places if number not in log_tracker.topics)
+    errs_because = next(filter(None, (divergence_of(run, one) for one in others if one not in log_tracker.deleted)), "")
     readers = {
         number: facts.Reader(
             name,
             has_reached_end=has_reached_end,
             committed=committed.get(number, 0),
             processes_once=True,
+            errs_because=errs_because,
             latest_resets=resets_of_processors(run, number),
         )
         for number in inputs
