@@ -54,7 +54,7 @@ def test_applications_write_keys_of_each_kind(appended):
 
 @pytest.mark.parametrize("fuzzer", ["stray-requests", "transaction-requests", "share-requests"])
 def test_outside_clients_write_keys_and_values_of_each_kind(appended, fuzzer):
-    assert run_seeds(FUZZERS[fuzzer].with_bug(), (4, 9)).failure is None
+    assert run_seeds(FUZZERS[fuzzer].with_bug(), (4, 9, 13)).failure is None
     odd_kinds = {"null", "empty", "binary", "long"}
     assert odd_kinds <= {kind_of(record.key) for record in appended}
     assert odd_kinds <= {kind_of(record.value) for record in appended}
