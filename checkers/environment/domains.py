@@ -8,7 +8,7 @@ them stays the same run, and shrinking leads to the usual values.
 
 Left out: these values are fixed, or come from a short list, such as those of `shapes.py`.
 
-- the applications of whole clusters: values, which are the numbers of their records; the size of a long key.
+- the applications of whole clusters: values, which are their records' numbers; a long key's size; `fetch.min.bytes`.
 - `brokers`: latencies; the intervals of heartbeats and cleanings; retention; the size of a segment.
 - `clients`: all settings; two brokers; two consumers; one partition in each topic.
 - `replicas`: one partition; 4 keys; transactions begin at sequence number 0.

@@ -16,7 +16,7 @@ def nothing_is_lost(cluster):
 
 @under_all_faults(1, at_the_end=nothing_is_lost)
 def test_acks_1():
-    with start_cluster("orders", acks=1, consumers=0) as cluster:
+    with start_cluster("orders", acks=1, consumers=0, allow=["lost_write"]) as cluster:
         cluster.send()
 """
 

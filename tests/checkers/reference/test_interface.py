@@ -25,6 +25,7 @@ from logproof.checkers.simulator.story import build_story
 from logproof.model.cluster.log import Log
 from logproof.model.declarations.hooks import Hooks
 from logproof.model.declarations.interface import DECLARED, ENVELOPES, MissingOperation, interface
+from logproof.model.protocol import KnowsItsArguments
 from tools.model_interface import CHECKERS
 
 STATES_CHECKED = 200
@@ -34,7 +35,9 @@ IN_CI = "controllers", "disks", "group-member", "groups", "log-reads", "producer
 def is_frozen(kind):
     if issubclass(kind, Struct):
         return kind.__struct_config__.frozen
-    return issubclass(kind, tuple | Enum) or (dataclasses.is_dataclass(kind) and kind.__dataclass_params__.frozen)
+    return issubclass(kind, tuple | Enum | KnowsItsArguments) or (
+        dataclasses.is_dataclass(kind) and kind.__dataclass_params__.frozen
+    )
 
 
 @cache

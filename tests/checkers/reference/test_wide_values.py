@@ -21,6 +21,7 @@ WIDE = FUZZERS["wide-clusters"]
 FEW_VALUES = {
     "Settings.fetch_size", "Settings.entries_max", "Settings.group_max_size", "Settings.offsets_check_interval_ms",
     "Settings.offsets_retention_check_interval_ms", "ProducerSettings.acks", "TransactionSettings.version",
+    "ConsumerSettings.fetch_min_bytes",
 }  # fmt: skip
 """The numbers that `wide-clusters` leaves as they are, and those with a small domain. domains.py names them."""
 

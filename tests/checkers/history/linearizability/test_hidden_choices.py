@@ -78,7 +78,9 @@ def test_the_verdict_is_that_of_the_oracle(tmp_path):
                 (begin, begin + 2 * random.random(), function, random.randrange(4) if function == "look" else None)
             )
         verdicts.append(check(tmp_path, calls).verdict)
-        assert verdicts[-1] == ("holds" if is_linearizable(calls) else "violated"), calls
+        has_evidence = any(seen for *_, seen in calls)  # a look at 0 may show only the initial state
+        passing = ("holds",) if has_evidence else ("holds", "unknown")
+        assert verdicts[-1] in (passing if is_linearizable(calls) else ("violated",)), calls
     assert min(map(verdicts.count, ("holds", "violated"))) > 50
 
 
