@@ -71,8 +71,12 @@ class Simulation(simulation.Simulation):
         self._has_own_account = self._account is not None and not isinstance(allowed, Policy)
 
     def find_in_histories(self, *, is_drained: bool) -> Iterator[Violation]:
-        """Once the run is healed, only the account of records says whether one was lost, skipped or duplicated."""
-        is_settled = self._has_own_account and self.state.is_healed
+        """Once the run is healed, only the account of records says whether one was lost, skipped or duplicated.
+
+        Beside a test's own choice of checks, the account misses records that nobody has read, so those checks count.
+        """
+        is_complete = self._account is not None and self._account.are_readers_awaited
+        is_settled = self._has_own_account and is_complete and self.state.is_healed
         stalls = dict(self.state.expected_stalls)
         for violation in super().find_in_histories(is_drained=is_drained):
             if not is_settled or is_of_a_test(violation) or violation.property not in ABOUT_RECORDS:

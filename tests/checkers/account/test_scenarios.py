@@ -13,6 +13,7 @@ from logproof.simulator import (
     Isolate,
     Kill,
     Leader,
+    Property,
     Scenario,
     Send,
     Simulation,
@@ -221,6 +222,15 @@ def test_processors_with_latest_miss_what_comes_before_their_first_commit(allow,
     cluster.heal()
     assert cluster.verdict == verdict
     assert "auto.offset.reset=latest" in explain(cluster) or allow
+
+
+def test_a_chosen_check_of_unread_records_still_counts():
+    class Unread(Check):
+        def finish(self, *, is_drained):
+            yield Property("OFF-2", "unseen", "each record is read", "clients").violated(f"drained: {is_drained}")
+
+    simulation = Simulation(Scenario(cluster_with(), [Send()], checks=(Unread,))).run()
+    assert [violation.property for violation in simulation.violations] == ["unseen"]
 
 
 def test_simulate_names_the_seeds_in_which_the_settings_have_permitted_an_anomaly():
