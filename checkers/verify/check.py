@@ -133,6 +133,8 @@ class CheckOutcome:
     """What a maintainer should do, although the check has passed."""
     spec_runs: tuple[SpecRun, ...] = ()
     """An entry for each run and each spec that has followed it."""
+    undecided: tuple[str, ...] = ()
+    """The guarantees that its problem concerns, if those are not all that the check may examine."""
 
     @property
     def exit_code(self) -> int:

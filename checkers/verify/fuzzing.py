@@ -1,7 +1,7 @@
 """Random runs of the reference implementation as evidence. What they support follows from what they have counted."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -14,6 +14,7 @@ from logproof.checkers.reference.cluster.fuzzers import fault_table
 from logproof.checkers.reference.cluster.fuzzers.aimed_faults import seed_aimed_at
 from logproof.checkers.reference.driven_code import guarantees_resting_on
 from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
+from logproof.checkers.reference.goal_areas import guarantees_at_stake
 from logproof.checkers.reference.spec_controls import FURTHER_SPEC_CONTROLS, SPEC_CONTROLS, find_refusal
 from logproof.checkers.results.conventions import collect_changed_conventions
 from logproof.checkers.results.quantity import quantity
@@ -303,12 +304,17 @@ def catch_wrong_step(spec: str, bugs: Sequence[str] = ()) -> CheckOutcome:
 # ---------------------------------------------------------------------------------------------------------------- goals
 
 
-def check_of_goals(goals: Sequence[Goals]) -> GuaranteeCheck:
-    """The check that follows all runs of a budget, from what each of their checks has reached and missed."""
+def check_of_goals(goals: Sequence[Goals], ids: Collection[str] = CLUSTER_GUARANTEES) -> GuaranteeCheck:
+    """The check that follows all runs of a budget, from what each of their checks has reached and missed.
+
+    It leaves out the goals on which none of the guarantees `ids` rests.
+    """
     reached = {goal for check_goals in goals for goal in check_goals.reached}
+    all_missed = {goal for check_goals in goals for goal in check_goals.missed} - reached
+    needed = {goal for goal in all_missed if not guarantees_at_stake([goal]).isdisjoint(ids)}
     missed: dict[str, set[str]] = {}
     for check_goals in goals:
-        missed.setdefault(check_goals.fuzzer, set()).update(set(check_goals.missed) - reached)
+        missed.setdefault(check_goals.fuzzer, set()).update(needed.intersection(check_goals.missed))
     missed_by_fuzzer = {name: sorted(fuzzer_goals) for name, fuzzer_goals in sorted(missed.items()) if fuzzer_goals}
     run = partial(reach_goals, missed_by_fuzzer, len(reached))
     return GuaranteeCheck(
@@ -334,7 +340,8 @@ def reach_goals(missed_by_fuzzer: Mapping[str, Iterable[str]], reached_count: in
         figures["runs"] += 1
         missed -= totals.reached
     if missed:
-        return CheckOutcome("unknown", "", f"no run has reached these goals: {'; '.join(sorted(missed))}")
+        problem = f"no run has reached these goals: {'; '.join(sorted(missed))}"
+        return CheckOutcome("unknown", "", problem, undecided=tuple(sorted(guarantees_at_stake(missed))))
     summary = f"all {figures['goals']} goals are reached, with {quantity(figures['runs'], 'more run')}"
     return CheckOutcome("holds", summary, figures=figures)
 

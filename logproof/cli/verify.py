@@ -173,7 +173,7 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     if arguments.merge:
         checks, left_out = checks_for(arguments)
         results = merged_results(arguments, checks, ids)
-        if goals := goal_checks(results, arguments.effort):
+        if goals := goal_checks(results, arguments.effort, ids):
             results += collect_results(goals, run_checks(goals, resources_of(arguments, deadline), kept), arguments)
     else:
         checks, left_out = start_checks(kept, arguments, has_edit=bool(changes.edited_files))
@@ -269,7 +269,7 @@ def plan(
 ) -> tuple[Sequence[GuaranteeCheck], list[FollowUp]]:
     """The checks, with the saved runs that an edit concerns, and what follows them: extra seeds, and the goals."""
     runs = frozenset(check.name for check in checks if check.may_examine and check.pairs == "some")
-    goals = FollowUp(runs, partial(goal_checks, effort=effort))
+    goals = FollowUp(runs, partial(goal_checks, effort=effort, ids=ids))
     if not changes.edited_files:
         return checks, [goals]
     aimed = [*checks_of_guards(changes, ids), *mark_urgent(checks, changes)]
@@ -291,12 +291,12 @@ def list_guarantees(ids: Collection[str]) -> Report:
     )
 
 
-def goal_checks(results: Sequence[Result], effort: str) -> list[GuaranteeCheck]:
+def goal_checks(results: Sequence[Result], effort: str, ids: Collection[str]) -> list[GuaranteeCheck]:
     """The check of the goals, if all runs that share them have passed. A quick run has too few for that."""
     goals = [result.outcome.goals for result in results if result.outcome.goals is not None]
     have_passed = all(result.outcome.problem is None for result in results if result.check.may_examine)
     has_goals = any(goal.reached or goal.missed for goal in goals)
-    return [check_of_goals(goals)] if effort != "quick" and have_passed and has_goals else []
+    return [check_of_goals(goals, ids)] if effort != "quick" and have_passed and has_goals else []
 
 
 def failures_folder(arguments: Namespace) -> Path:

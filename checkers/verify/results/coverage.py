@@ -169,7 +169,7 @@ def refuted_evidence(results: Sequence[Result], left_out_controls: Collection[Ev
     for result in results:
         if result.outcome.problem is not None:
             failed.update(result.evidence)
-            unfinished_guarantees |= result.check.may_examine
+            unfinished_guarantees |= result.undecided
         elif result.outcome.caught is None:
             held.update(result.evidence)
         else:

@@ -57,9 +57,14 @@ class Result:
             return {simulated(*self.outcome.violated): None}
         return dict.fromkeys((*self.check.evidence, *self.cases))
 
+    @property
+    def undecided(self) -> frozenset[str]:
+        """The guarantees whose runs are unfinished, if the check has a problem."""
+        return self.check.may_examine.intersection(self.outcome.undecided or self.check.may_examine)
+
     def concerns(self, guarantee: str) -> bool:
         """Whether the check is evidence for a guarantee, has found it broken, or has ended before it could tell."""
-        if self.outcome.problem is not None and guarantee in (self.outcome.breaks, *self.check.may_examine):
+        if self.outcome.problem is not None and guarantee in (self.outcome.breaks, *self.undecided):
             return True
         return guarantee in self._supported
 

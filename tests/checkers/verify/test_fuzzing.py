@@ -92,8 +92,16 @@ def test_it_holds_with_both_and_says_how_often_it_was_examined(verify_txn_8):
     ]
 
 
-def test_a_goal_that_no_run_reaches_leaves_it_unknown(verify_txn_8):
-    assert verify_txn_8(Outcome(examined={FAST: 5}, goals=frozenset({"a rare state"})), [FAST])[0] == 2
+@pytest.mark.parametrize(("goal", "code"), [("a rare state", 2), ("a EndTxnRequest", 2), ("a JoinGroupRequest", 0)])
+def test_a_goal_of_its_area_that_no_run_reaches_leaves_it_unknown(goal, code, verify_txn_8):
+    assert verify_txn_8(Outcome(examined={FAST: 5}, goals=frozenset({goal})), [FAST])[0] == code
+
+
+def test_a_missed_goal_concerns_only_the_guarantees_of_its_area(monkeypatch):
+    add_fuzzer(monkeypatch, lambda *_: Outcome(reached=frozenset({"a EndTxnRequest"})))
+    check = fuzzing.check_of_goals([Goals("toy", (), ("a EndTxnRequest", "a JoinGroupRequest"))])
+    result = Result(check, check.run())
+    assert {name for name in GUARANTEES if result.concerns(name)} == {name for name in GUARANTEES if "GRP" in name}
 
 
 @pytest.mark.parametrize(
