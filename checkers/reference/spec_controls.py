@@ -3,46 +3,38 @@
 The saved run of a bug goes on to the harm, and is replayed without the specs. So it does not show that they work.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import islice, product
-from typing import Final
 
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.reference.bugs import REPAIRS_MAX, SavedBugRun, all_bugs, further_runs
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation
+from logproof.checkers.simulator.bugs import bugs_with
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import repeat
 from logproof.checkers.simulator.saved.file import read_run
 from logproof.checkers.simulator.shrinking.repair import CRASHES, repairs, without_bug
 from logproof.checkers.simulator.shrinking.shrink import EventsCase
 
-SPEC_CONTROLS: Final[Mapping[str, tuple[str, ...]]] = {
-    "whole_replication": ("high_watermark_is_furthest", "kip_101_lookup", "last_replica_standing"),
-    "quorum": ("no_pre_vote", "leader_forgotten_on_restart", "snapshot_id_off_by_one"),
-    "classic_group_offsets": ("instance_joins_twice", "replaced_without_rebalance", "missed_generation_ignored"),
-    "consumer_group_offsets": ("second_join_refused", "previous_epoch_refused", "revocation_forgotten"),
-    "producer": ("batches_given_up_leave_no_gap", "in_flight_limit_per_connection"),
-    "consumer": ("preferred_replica_kept", "position_not_validated"),
-    "partition_log": ("newest_batch_goes_first", "retry_acknowledged_at_log_end"),
-    "group_offsets": ("processed_before_acknowledgement", "offsets_of_lagging_high_watermark"),
-    "end_to_end": ("position_at_end_of_batch",),
-    "exactly_once_processing": ("position_kept_after_abort", "unstable_offset_fetched", "generation_not_checked"),
-    "share_partition": ("memory_kept_on_reelection", "start_offset_in_memory"),
-}
-"""For each spec, bugs in whose saved runs it refuses a step. One is enough; the others may survive a legal change."""
 
-FURTHER_SPEC_CONTROLS: Final = (
-    ("end_to_end", "commit_of_prefetched_records"),
-    ("end_to_end", "processed_before_acknowledgement"),
-)
-"""Each is the control of another clause of a spec. A part of the spec refuses the same step, and is reported first."""
+def bugs_declaring(fact: str, spec: str) -> list[str]:
+    return [bug for bug, specs in bugs_with(fact).items() if spec in specs.split()]
+
+
+def controls_of(spec: str) -> list[tuple[str, ...]]:
+    """The bugs of each check that shows that a spec can refuse a step. One bug of a check is enough.
+
+    The first check has the control and the spare ones. Each further control has a check of its own.
+    """
+    first = *bugs_declaring("control_of", spec), *bugs_declaring("spare_control_of", spec)
+    return [first, *((bug,) for bug in bugs_declaring("further_control_of", spec))]
 
 
 def find_refusal(spec: str, bugs: Sequence[str] = ()) -> tuple[str, Violation] | None:
     """A bug, and a step that the spec refuses in one of its runs, but not in the same events without the bug."""
-    runs = [run for bug in bugs or SPEC_CONTROLS[spec] for run in (*all_bugs(), *further_runs()) if run.name == bug]
+    runs = [run for bug in bugs or controls_of(spec)[0] for run in (*all_bugs(), *further_runs()) if run.name == bug]
     for plans_of, run in product((saved_plans, new_plans), runs):
         with suppress(UserError):
             for plan in plans_of(run):

@@ -37,7 +37,7 @@ class SystemSwitches(NamedTuple):
 
 
 KNOWN_RUNS: Final = Path(__file__).parent / "known"
-"""Has a short run of each injected bug, so that checks need not look for seeds, which move when runs change."""
+"""Has short runs of injected bugs, so that checks need not look for seeds. Any other bug is searched from seeds."""
 FURTHER_RUNS: Final = KNOWN_RUNS / "further"
 """Has runs named BUG-PROPERTY, in which a bug is the control of one more clause."""
 NO_BUGS: Final = SystemSwitches()

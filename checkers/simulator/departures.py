@@ -11,32 +11,17 @@ from typing import Final
 
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Place, Violation
-from logproof.checkers.simulator.bugs import FACTS, PARTS
-from logproof.checkers.simulator.kafka_rules import RULES, is_harm
+from logproof.checkers.simulator.bugs import FACTS, PARTS, bugs_with
+from logproof.checkers.simulator.kafka_rules import FACTS_OF_RULES, RULES, is_harm
 from logproof.model.cluster.controller_switches import ControllerSwitches
 from logproof.model.declarations.bugs import declared_bugs
 
 ABOUT_LOGS: Final = "REP", "LOG", "QUO"
 RULES_OF_LOGS: Final = frozenset(
     {rule for rule in RULES if PARTS.get(rule) in ("cluster", "quorum", "producer", "state")}
-    | {*declared_bugs(ControllerSwitches), "known_metadata_ends_request"}
+    | {*declared_bugs(ControllerSwitches), *bugs_with("affects_logs")}
 )
 """Only these can make a step of a log, of its replication or of the controllers wrong."""
-LEADS_TO: Final = {
-    "last_known_leader_is_elected": ("controller_unfence", "isr_has_what_leaders_expose"),
-    "reassignment_keeps_old_lists": ("replicas_move_when_in_sync",),
-    "in_flight_limit_per_connection": ("send",),
-    "generation_reused": ("coordinator_fail_over", "memory_is_the_log"),
-    "load_activates_any_coordinator": ("coordinator_fail_over", "memory_is_the_log", "log_store_commit"),
-    "dropped_topics_go_first": ("members_revoke_what_moves",),
-    "second_join_refused": ("static_members_get_back_in",),
-    "poll_commits_its_records": ("member_send_commit",),
-    "loaded_decision_sent_at_once": (
-        "memory_is_the_log", "markers_follow_commits", "completion_follows_markers", "coordinator_follows_its_log",
-        "last_stable_offset_is_exact",
-    ),
-}  # fmt: skip
-"""What a rule is known to violate, beside what its declaration says. Without the rule, the events seldom fit so far."""
 
 
 class Replayed(Enum):
@@ -63,8 +48,8 @@ def is_about_logs(violation: Violation) -> bool:
 
 
 def is_known_for(rule: str, violation: Violation) -> bool:
-    facts = FACTS.get(rule, {})
-    return violation.property in (facts.get("refused_step"), facts.get("violates"), *LEADS_TO.get(rule, ()))
+    facts = FACTS.get(rule) or FACTS_OF_RULES.get(rule, {})
+    return violation.property in (facts.get("refused_step"), facts.get("violates"), *facts.get("leads_to", "").split())
 
 
 class Departures:

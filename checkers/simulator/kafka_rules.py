@@ -13,19 +13,17 @@ from logproof.checkers.results.rule_names import RULE_NAMES
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.bugs import FACTS, bugs_with
 from logproof.model.cluster.partition import Partition
+from logproof.model.declarations.bugs import Facts, declared_bugs
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
-from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
-RULES: Final[Mapping[str, str]] = {
-    name: facts.get("finding", name) for name, facts in FACTS.items() if facts.get("faithful")
-} | {"poll_commits_its_records": "early-auto-commit"}
+FACTS_OF_RULES: Final[Mapping[str, Facts]] = {
+    name: facts for name, facts in {**FACTS, **declared_bugs(GroupSettings)}.items() if facts.get("faithful")
+}
+"""What the declaration of each faithful rule says."""
+RULES: Final[Mapping[str, str]] = {name: facts.get("finding", name) for name, facts in FACTS_OF_RULES.items()}
 """Each faithful rule with its finding. Without a page, the name of the switch stands for the finding."""
-ONLY_CLASSIC: Final = frozenset(name for name in RULES if FACTS.get(name, {}).get("faithful") == "classic")
-IDLE_UNTIL_FAIL_OVER: Final = {"generation_reused": OFFSETS_TOPIC, "loaded_decision_sent_at_once": TRANSACTIONS_TOPIC}
-"""These change when a coordinator responds, but no decision before another one has loaded their topic."""
-ROUTING_RULE: Final = "connected_broker_is_asked"
-"""It only chooses the broker that gets a request. The events of a run name that broker, so a replay needs the rule."""
+ONLY_CLASSIC: Final = frozenset(name for name, facts in FACTS_OF_RULES.items() if facts["faithful"] == "classic")
 IS_CORRECTED: Final = ContextVar("is corrected", default=False)
 """What `corrected` is for a cluster that does not say. Only the tests of the reference itself change it."""
 HARMFUL_RULES: Final = frozenset(
@@ -77,8 +75,13 @@ def with_switches(settings: Any, rules: Collection[str]) -> Any:
 def idle_rules(rules: Iterable[str], partitions: Iterable[Partition]) -> tuple[str, ...]:
     """Those that can't have changed a decision yet. A replay keeps them, since its events need their timing."""
     states = (partition.state().newest for partition in partitions)
-    unmoved = set(IDLE_UNTIL_FAIL_OVER.values()) - {state.topic.name for state in states if state.leader_epoch > 0}
-    return tuple(rule for rule in rules if rule == ROUTING_RULE or IDLE_UNTIL_FAIL_OVER.get(rule) in unmoved)
+    moved = {state.topic.name for state in states if state.leader_epoch > 0}
+    return tuple(rule for rule in rules if is_idle(FACTS.get(rule, {}), moved))
+
+
+def is_idle(rule: Facts, moved_topics: Collection[str]) -> bool:
+    topic = rule.get("idle_until_fail_over_of")
+    return rule.get("only_routes", False) or (topic is not None and topic not in moved_topics)
 
 
 def outlasts_commit_interval(polls: int, group: GroupSettings) -> bool:

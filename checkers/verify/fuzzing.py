@@ -15,7 +15,7 @@ from logproof.checkers.reference.cluster.fuzzers.aimed_faults import seed_aimed_
 from logproof.checkers.reference.driven_code import guarantees_resting_on
 from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
 from logproof.checkers.reference.goal_areas import guarantees_at_stake
-from logproof.checkers.reference.spec_controls import FURTHER_SPEC_CONTROLS, SPEC_CONTROLS, find_refusal
+from logproof.checkers.reference.spec_controls import controls_of, find_refusal
 from logproof.checkers.results.conventions import collect_changed_conventions
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
@@ -71,8 +71,12 @@ def checks() -> Iterator[GuaranteeCheck]:
             effort="gate",
             is_control=True,
         )
-    controls = {f"control-of-{spec}": (spec, bugs) for spec, bugs in SPEC_CONTROLS.items()}
-    controls |= {f"control-of-{spec}-{bug}": (spec, (bug,)) for spec, bug in FURTHER_SPEC_CONTROLS}
+    controls = {
+        f"control-of-{spec}-{bugs[0]}" if number else f"control-of-{spec}": (spec, bugs)
+        for spec in FOLLOWED_SPECS
+        for number, bugs in enumerate(controls_of(spec))
+        if bugs
+    }
     for name, (spec, bugs) in controls.items():
         yield GuaranteeCheck(
             name=name,
@@ -289,11 +293,10 @@ def catch_bug(bug: SavedBugRun) -> CheckOutcome:
     )
 
 
-def catch_wrong_step(spec: str, bugs: Sequence[str] = ()) -> CheckOutcome:
+def catch_wrong_step(spec: str, bugs: Sequence[str]) -> CheckOutcome:
     """Let a spec follow the saved run of a bug. If it refuses no step, the runs that it follows give no verdict."""
     refusal = find_refusal(spec, bugs)
     if refusal is None:
-        bugs = bugs or SPEC_CONTROLS[spec]
         problem = f"the spec {spec} refuses no step in the runs of {', '.join(bugs)}, so its check may be broken"
         return CheckOutcome("unknown", "", problem, caught=bugs[0])
     bug, violation = refusal

@@ -94,6 +94,7 @@ class ConsumerSwitches:
         violates="no_record_is_skipped",
         missed_by_contracts=misses.TRACE_ENDS,
         missed_by_histories=misses.AFTER_UNCLEAN_ELECTION,
+        spare_control_of="consumer",
     )
     """Before KIP-320: after a change of the leader, the consumer doesn't check whether its position still exists."""
     preferred_replica_kept: bool = bug(
@@ -102,6 +103,7 @@ class ConsumerSwitches:
         without_harm="the consumer forgets the replica after metadata.max.age.ms, and skips nothing",
         missed_by_contracts=misses.NEEDLESS_WORK,
         missed_by_histories=misses.UNREAD_AT_THE_END,
+        control_of="consumer",
     )
     """KAFKA-14379: the consumer returns to a replica that can't serve it."""
     buffer_kept_for_new_leader: bool = bug(

@@ -24,13 +24,17 @@ class ControllerSwitches:
     """A leader that has not read a new min.insync.replicas can still shrink its ISR."""
     min_isr_change_clears_elr: bool = bug(finding="cleared-elr", faithful=True)
     """A change of min.insync.replicas empties the ELR, even if the partition has no other candidate for leader."""
-    reassignment_keeps_old_lists: bool = bug(finding="second-reassignment", faithful=True)
+    reassignment_keeps_old_lists: bool = bug(
+        finding="second-reassignment", faithful=True, leads_to="replicas_move_when_in_sync"
+    )
     """A second reassignment that adds no replica, or removes none, keeps that list of the first one."""
     min_isr_of_first_partition: bool = bug(finding="first-partition-size", faithful=True)
     """The controller limits min.insync.replicas by the size of partition 0, for all partitions of the topic."""
     elr_kept_when_disabled: bool = bug(finding="disabled-elr", faithful=True, missed_by_specs=misses.CONTROLLER_ALONE)
     """The ELR stays when its feature is switched off. It is no longer kept up to date, but is used for elections."""
-    last_known_leader_is_elected: bool = bug(finding="last-known-leader", faithful=True)
+    last_known_leader_is_elected: bool = bug(
+        finding="last-known-leader", faithful=True, leads_to="controller_unfence isr_has_what_leaders_expose"
+    )
     """If the ISR and the ELR are empty, the last leader is elected, although unclean elections are off.
 
     If that leader is no replica any more, the controller throws.

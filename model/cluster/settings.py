@@ -27,7 +27,7 @@ class DiskSettings:
     """The configuration of logs on disks, by Kafka's names."""
 
     segment_bytes: int = setting(1 << 30, "log.segment.bytes", wide=(1420, INT32_MAX))
-    flush_interval_messages: int = setting(NEVER, "log.flush.interval.messages", wide=(1, 1000))
+    flush_interval_messages: int = setting(NEVER, "log.flush.interval.messages", wide=(1, 1000), in_old_runs=1 << 62)
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,14 +86,14 @@ class Settings:
     """As in Kafka. Otherwise a quorum writes NoOpRecords only while a broker waits for one, which saves events."""
     first_sequence: int = setting(0, wide=(0, INT32_MAX))
     """Where idempotent producers begin in their first epoch, as if they had sent this many records. In Kafka, 0."""
-    takes_isr_from_response: bool = True
+    takes_isr_from_response: bool = setting(True, in_old_runs=False)
     """Whether a leader takes its new ISR from the controller's response if that comes first, as in Kafka."""
-    restarts_before_fencing: bool = True
+    restarts_before_fencing: bool = setting(True, in_old_runs=False)
     """Whether a broker restarts at any time, as in Kafka, and then waits until the controller can register it.
 
     Otherwise it stays down until the controller has fenced it.
     """
-    writes_groups_below_min_isr: bool = True
+    writes_groups_below_min_isr: bool = setting(True, in_old_runs=False)
     """Whether the coordinators of groups and share groups write with a small ISR, and then wait, as in Kafka.
 
     Otherwise they refuse each request that needs a write, as the coordinator of transactions does.

@@ -23,6 +23,7 @@ class Switches:
         kafka_guard="PartitionChangeBuilder.build",
         refused_step="controller_fence",
         invisible_to_scripts=misses.LOST_WRITES,
+        spare_control_of="whole_replication",
     )
     """The last member never leaves the ISR (before KIP-966)."""
     high_watermark_below_min_isr: bool = bug(
@@ -65,7 +66,10 @@ class Switches:
     )
     """A follower accepts a fetch response for another leader epoch or another offset."""
     high_watermark_is_furthest: bool = bug(
-        kafka_guard="Partition.maybeIncrementLeaderHW", refused_step="leader_advance_high_watermark", scripts="REP-1"
+        kafka_guard="Partition.maybeIncrementLeaderHW",
+        refused_step="leader_advance_high_watermark",
+        scripts="REP-1",
+        control_of="whole_replication",
     )
     """The high watermark is that of the most advanced member of the ISR instead of the least advanced one."""
     follower_state_kept_by_returning_leader: bool = bug(
@@ -88,7 +92,12 @@ class Switches:
         kafka_guard="ReplicaManager.initialFetchOffset", refused_step="broker_read_metadata", scripts="REP-1"
     )
     """A follower truncates its log to its own high watermark when the leader changes (before KIP-101)."""
-    kip_101_lookup: bool = bug(kafka_guard="Partition.readRecords", refused_step="leader_handle_fetch", scripts="REP-2")
+    kip_101_lookup: bool = bug(
+        kafka_guard="Partition.readRecords",
+        refused_step="leader_handle_fetch",
+        scripts="REP-2",
+        spare_control_of="whole_replication",
+    )
     """A leader compares only offsets to find out whether logs diverge (KIP-279)."""
     undefined_epoch_uses_high_watermark: bool = bug(
         kafka_guard="AbstractFetcherThread.getOffsetTruncationState",
@@ -190,6 +199,7 @@ class Switches:
         kafka_guard="UnifiedLog.append",
         profile="cluster",
         missed_by_scripts="another write while a retry waits; without one, it times out",
+        spare_control_of="partition_log",
     )
     """A leader recognises a batch that is sent again, and reports the offset that a new one would get."""
     divergence_never_checked: bool = bug(
@@ -250,7 +260,7 @@ class Switches:
 class ScenarioSwitches:
     """Harmful rules of Apache Kafka 4.4 that only a user's scenario has. A written scenario shows each one."""
 
-    known_metadata_ends_request: bool = bug(finding="forgotten-expansion", faithful=True)
+    known_metadata_ends_request: bool = bug(finding="forgotten-expansion", faithful=True, affects_logs=True)
     """A leader that reads the record of its last change of the ISR forgets its next request, which stays valid."""
     topic_id_ignored: bool = bug(finding="reused-topic-name", faithful=True)
     """Offsets that a coordinator loads after the deletion of their topic stay, for the next topic of that name.
@@ -262,6 +272,7 @@ class ScenarioSwitches:
         "it hears of no new leader",
         faithful=True,
         is_harmless=True,
+        only_routes=True,
     )
     """A consumer does not ask all brokers in turn for metadata and for its coordinator."""
     waiting_poll_returns_at_once: bool = bug(

@@ -31,10 +31,29 @@ class Facts(TypedDict, total=False):
     """For a guard that Kafka lacks: whether a cluster with this bug decides as Kafka does, or only in a classic group.
     Then a user's scenario has it. False if it removes more than Kafka lacks, is a mistake of an application, or reaches
     no cluster."""
+    leads_to: str
+    """For a faithful rule: the steps and properties that it is known to violate, besides `refused_step` and `violates`.
+    Without the rule, the events of a run seldom fit as far as these."""
+    affects_logs: bool
+    """For a faithful rule that only scenarios have: it can make a step of a log or of its replication wrong."""
+    only_routes: bool
+    """For a faithful rule: it only chooses the broker that gets a request. Events name brokers, so replays need it."""
+    idle_until_fail_over_of: str
+    """For a faithful rule: it changes no decision before a second coordinator has loaded this topic."""
+    breaks: str
+    """The clause of which it is the control, if it has no saved run. `verify` searches seeds for such a violation."""
+    control_of: str
+    """The followed specs that must refuse a step of its saved run. That shows that they can refuse a step at all."""
+    spare_control_of: str
+    """The followed specs for which it stands in, if a legal change has hidden their control."""
+    further_control_of: str
+    """The followed specs that must also refuse a step of its run, for another clause than that of their control."""
+    in_old_runs: bool
+    """The model always behaved so before it had this switch. A saved run that does not name the switch has it on."""
     profile: Profile
     """The profile that shows the bug soonest, if that is not the profile of the bug's part."""
     fuzzer: str
-    """No client of the simulated cluster sends the request that it needs, so its saved run is one of this fuzzer."""
+    """No client of the simulated cluster sends the request that it needs, so only this fuzzer looks for it."""
     transaction_version: int
     """The only version of transactions that can have the bug."""
     is_harmless: bool
@@ -42,9 +61,9 @@ class Facts(TypedDict, total=False):
     needs_another_bug: bool
     """It shows only after another bug, at which a run ends. So it has no saved run."""
     refused_step: str | None
-    """The action of `whole_replication` that refuses the saved run, or None. Each bug of replication says this."""
+    """The action of `whole_replication` that refuses the saved run, or None if none does."""
     violates: str
-    """A part of the name of the property that the saved run must violate, also after it is searched again."""
+    """A part of the name of the property that its run must violate, whether that is saved or searched."""
     without_harm: str
     """Why the saved run ends at a step that a spec refuses, and no run is known that breaks another check."""
     scripts: str

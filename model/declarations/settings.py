@@ -7,7 +7,7 @@ cluster read the declaration, so a new setting needs no change in them.
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import field, fields, replace
+from dataclasses import MISSING, field, fields, replace
 from functools import cache
 from types import SimpleNamespace
 from typing import Any, Final, NamedTuple
@@ -50,6 +50,10 @@ class Setting(NamedTuple):
     """The lowest and the highest number that `wide-clusters` draws. A run must converge with each of them."""
     served: Served | None
     limit: Limit | None = None
+    in_old_runs: Any = MISSING
+    """What it was in the saved runs that are older than the setting, if that is not the default.
+
+    Whoever changes a default declares the former one here."""
 
 
 def setting[T](  # noqa: PLR0913 - one for each field of `Setting`
@@ -60,9 +64,10 @@ def setting[T](  # noqa: PLR0913 - one for each field of `Setting`
     wide: tuple[int, int] | None = None,
     served: Served | None = None,
     limit: Limit | None = None,
+    in_old_runs: object = MISSING,
 ) -> T:
     """Declare a field of a dataclass as a setting. `Setting` explains the arguments."""
-    return field(default=default, metadata={Setting: Setting(default, name, usual, wide, served, limit)})
+    return field(default=default, metadata={Setting: Setting(default, name, usual, wide, served, limit, in_old_runs)})
 
 
 def between(low: int, high: int) -> range:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from logproof.model.declarations import misses
 from logproof.model.declarations.bugs import bug
+from logproof.model.protocol import OFFSETS_TOPIC
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,10 +24,14 @@ class Switches:
         finding="outdated-offsets",
         faithful=False,
         missed_by_scripts=misses.TIMED_FAILOVER,
+        spare_control_of="group_offsets",
     )
     """A new coordinator reports the offsets that it knows as committed, which may lack acknowledged ones."""
     load_activates_any_coordinator: bool = bug(
-        finding="forgotten-offsets", faithful=True, invisible_to_scripts=misses.BETWEEN_MESSAGES
+        finding="forgotten-offsets",
+        faithful=True,
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
+        leads_to="coordinator_fail_over memory_is_the_log log_store_commit",
     )
     """A load that ends makes the current coordinator active, which may have read nothing (Apache Kafka 4.4)."""
     former_coordinator_stays: bool = bug(kafka_guard="CoordinatorRuntime.scheduleUnloadOperation", scripts="GRP-4")
@@ -86,11 +91,18 @@ class Switches:
     )
     """A new coordinator does not know since when the group is empty, so offsets expire too early (KAFKA-8069)."""
     commit_of_prefetched_records: bool = bug(
-        kafka_guard="SubscriptionState.allConsumed", finding="early-auto-commit", faithful=False, violates="lost_write"
+        kafka_guard="SubscriptionState.allConsumed",
+        finding="early-auto-commit",
+        faithful=False,
+        violates="lost_write",
+        further_control_of="end_to_end",
     )
     """A consumer commits records that its application has not seen yet (KAFKA-2942)."""
     processed_before_acknowledgement: bool = bug(
-        kafka_guard="ConsumerCoordinator.commitOffsetsSync", missed_by_histories=misses.UNCOMMITTED_REPEAT
+        kafka_guard="ConsumerCoordinator.commitOffsetsSync",
+        missed_by_histories=misses.UNCOMMITTED_REPEAT,
+        control_of="group_offsets",
+        further_control_of="end_to_end",
     )
     """A consumer that commits first hands over its records as soon as it has sent their commit."""
     processing_while_revoking: bool = bug(
@@ -103,6 +115,7 @@ class Switches:
     position_at_end_of_batch: bool = bug(
         kafka_guard="CompletedFetch.fetchRecords",
         without_harm="the spec alone refuses the skip itself, and the saved run ends there",
+        control_of="end_to_end",
     )
     """A poll returns at most max.poll.records of a partition, but the member goes on behind further fetched records."""
     commits_stop_after_failure: bool = bug(
@@ -127,12 +140,14 @@ class Switches:
         scripts="GRP-3",
         missed_by_contracts=misses.INSIDE_THE_PROTOCOL,
         missed_by_histories=misses.AS_AFTER_A_FAULT,
+        control_of="classic_group_offsets",
     )
     """During a rebalance, a static member that has restarted is taken for another member (KAFKA-8500)."""
     replaced_without_rebalance: bool = bug(
         kafka_guard="GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin",
         scripts="GRP-3 GRP-5",
         missed_by_histories=misses.UNREAD_AT_THE_END,
+        spare_control_of="classic_group_offsets",
     )
     """The leader does not hear of a static member's new id, and assigns partitions to the old one (KAFKA-9801)."""
     replacement_not_logged: bool = bug(
@@ -143,7 +158,7 @@ class Switches:
     )
     """The new member id of a static member is not written to the log (KAFKA-10284)."""
     rebalance_forgotten: bool = bug(
-        finding="abandoned-partition", faithful=True, missed_by_histories=misses.UNREAD_AT_THE_END
+        finding="abandoned-partition", faithful=True, missed_by_histories=misses.UNREAD_AT_THE_END, in_old_runs=True
     )
     """A static member that restarts begins no rebalance, although its last process had to (Apache Kafka 4.4)."""
     abandoned_join_replaces_member: bool = bug(
@@ -164,6 +179,7 @@ class Switches:
         without_harm="no run of the reference is known; on Kafka, it lets a transaction commit records twice",
         missed_by_contracts=misses.INSIDE_THE_PROTOCOL,
         missed_by_histories=misses.UNCOMMITTED_REPEAT,
+        spare_control_of="classic_group_offsets",
     )
     """A member that has missed a generation keeps its partitions until it has its assignment (Apache Kafka 4.4)."""
     generation_reused: bool = bug(
@@ -172,6 +188,8 @@ class Switches:
         missed_by_scripts=misses.TIMED_FAILOVER,
         missed_by_contracts=misses.INSIDE_THE_PROTOCOL,
         missed_by_histories=misses.STATE_OF_COORDINATOR,
+        leads_to="coordinator_fail_over memory_is_the_log",
+        idle_until_fail_over_of=OFFSETS_TOPIC,
     )
     """The number of a generation is not logged when it begins, and may come again (Apache Kafka 4.4)."""
     heartbeat_resets_joining_consumer: bool = bug(
@@ -207,7 +225,10 @@ class Switches:
     untaken_partitions_not_named: bool = bug(finding="rewound-offsets", faithful=False)
     """No heartbeat names the partitions that the consumer is about to take. Apache Kafka 4.4 has that in full ones."""
     revocation_forgotten: bool = bug(
-        kafka_guard="ConsumerGroup.maybeUpdatePartitionEpoch", violates="former_owners_commit_nothing", scripts="GRP-1"
+        kafka_guard="ConsumerGroup.maybeUpdatePartitionEpoch",
+        violates="former_owners_commit_nothing",
+        scripts="GRP-1",
+        spare_control_of="consumer_group_offsets",
     )
     """A partition that a member has yet to give up counts as free (KAFKA-16147)."""
     old_assignment_applied: bool = bug(
@@ -259,6 +280,7 @@ class Switches:
         scripts="GRP-5",
         missed_by_contracts=misses.REFUSAL_IS_NO_STEP,
         missed_by_histories=misses.AS_AFTER_A_FAULT,
+        spare_control_of="consumer_group_offsets",
     )
     """A member that has missed the response with its new epoch is fenced (KAFKA-16367)."""
     second_join_refused: bool = bug(
@@ -266,6 +288,8 @@ class Switches:
         faithful=True,
         missed_by_contracts=misses.REFUSAL_IS_NO_STEP,
         missed_by_histories=misses.AS_AFTER_A_FAULT,
+        control_of="consumer_group_offsets",
+        leads_to="static_members_get_back_in",
     )
     """A static member that has missed the response to its joining is refused when it tries again (Apache Kafka 4.4)."""
     deleted_topic_keeps_offsets: bool = bug(
@@ -333,6 +357,7 @@ class MemberSwitches:
         kafka_lacks="a cooperative member gives up a dropped topic before it joins. The spec does so a round later",
         faithful=True,
         is_harmless=True,
+        leads_to="members_revoke_what_moves",
     )
     """A cooperative member revokes the topics that it has dropped before its JoinGroup, and not a round later."""
 

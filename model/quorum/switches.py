@@ -12,7 +12,7 @@ from logproof.model.declarations.bugs import bug
 class Switches:
     """The bugs that are present. By default, there are none."""
 
-    leader_forgotten_on_restart: bool = bug(kafka_guard="QuorumState.initialize")
+    leader_forgotten_on_restart: bool = bug(kafka_guard="QuorumState.initialize", spare_control_of="quorum")
     """A leader that restarts forgets that it has led its epoch, and may vote in it (KAFKA-10661)."""
     leader_resumes_epoch: bool = bug(kafka_guard="QuorumState.initialize")
     """A leader that restarts leads on in its epoch, though it may have lost entries (KAFKA-10527)."""
@@ -27,7 +27,7 @@ class Switches:
         faithful=False,
     )
     """A leader counts its own entries before it has flushed them."""
-    no_pre_vote: bool = bug(kafka_guard="KafkaRaftClient.pollFollowerAsVoter")
+    no_pre_vote: bool = bug(kafka_guard="KafkaRaftClient.pollFollowerAsVoter", control_of="quorum")
     """A voter that hears of no leader starts an election at once (before KIP-996)."""
     follower_refuses_pre_votes: bool = bug(kafka_guard="FollowerState.canGrantVote")
     """A follower refuses all pre-votes, even if it has never reached its leader (KAFKA-17641)."""
@@ -50,6 +50,7 @@ class Switches:
         kafka_lacks="run on two controllers: the leader removed itself, and restarted before the other one had that "
         "record. Both ran for 60 s without a leader. The control had one at once",
         faithful=True,
+        in_old_runs=True,
     )
     """A leader that has removed itself starts no election, although nobody else has that record (Apache Kafka 4).
 
@@ -70,7 +71,7 @@ class Switches:
 
     There is such a leader only with another bug.
     """
-    snapshot_id_off_by_one: bool = bug(kafka_guard="MetadataProvenance.snapshotId")
+    snapshot_id_off_by_one: bool = bug(kafka_guard="MetadataProvenance.snapshotId", spare_control_of="quorum")
     """A snapshot is named after its last entry, not after the next one (KAFKA-14618)."""
 
 

@@ -16,8 +16,8 @@ class ShareSwitches:
     coordinator_answers_while_loading: bool = bug(
         kafka_guard="CoordinatorRuntime.withActiveContextOrThrow", finding="forgotten-share-state", faithful=False
     )
-    memory_kept_on_reelection: bool = bug(finding="returning-share-leader", faithful=True)
-    start_offset_in_memory: bool = bug(finding="share-group-start", faithful=True)
+    memory_kept_on_reelection: bool = bug(finding="returning-share-leader", faithful=True, control_of="share_partition")
+    start_offset_in_memory: bool = bug(finding="share-group-start", faithful=True, spare_control_of="share_partition")
     leader_epoch_not_persisted: bool = bug(kafka_guard="ShareCoordinatorShard.readStateAndMaybeUpdateLeaderEpoch")
 
 

@@ -7,9 +7,8 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.simulator.bugs import NO_BUGS, OF_FUZZERS, PARTS, bug_names
+from logproof.checkers.simulator.bugs import NO_BUGS, PARTS, bug_names
 from logproof.checkers.simulator.options import EVENTS
-from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.verify.bug_table import of_switches
 from logproof.cli.simulate import bugs
 from tests.command_line import logproof, logproof_json
@@ -18,9 +17,7 @@ EASY, RUNS = "revocation_forgotten", 50
 """A bug that many runs show, and more than enough of them."""
 
 
-def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() -> None:
-    of_clusters = [bug for bug in bug_names("groups") if bug not in OF_FUZZERS]
-    assert [bug for bug in of_clusters if known_run(bug) is None] == ["own_revocation_awaited"]
+def test_every_known_bug_of_groups_has_a_row_for_its_source() -> None:
     assert all(of_switches(type(getattr(NO_BUGS, PARTS[bug])))[bug] for bug in bug_names("groups"))
 
 

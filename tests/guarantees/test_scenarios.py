@@ -9,7 +9,8 @@ from hypothesis import Phase, settings
 
 from logproof.checkers.host.begun import collecting
 from logproof.checkers.reference.bugs import all_bugs, further_runs
-from logproof.checkers.reference.spec_controls import FURTHER_SPEC_CONTROLS, find_refusal
+from logproof.checkers.reference.spec_controls import controls_of, find_refusal
+from logproof.checkers.simulator.bugs import bugs_with
 from logproof.checkers.simulator.scripted import cluster as scripted
 from logproof.simulator import cluster_with
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES, guarantee_id
@@ -44,8 +45,9 @@ def test_a_scenario_fails_with_its_bug(scenario, monkeypatch):
         scenario.test(*filter(None, [scenario.fails_in]))
     assert failure.traceback[-1].name == scenario.test.__name__  # one of its own assertions, and not only a spec
     saved_runs = (run for run in (*all_bugs(), *further_runs()) if run.name == scenario.bug)
-    violated = " ".join((*getattr(failure.value, "__notes__", ()), *(run.guarantee for run in saved_runs)))
-    if scenario.clause.startswith("END") and ("end_to_end", scenario.bug) in FURTHER_SPEC_CONTROLS:
+    broken = *(run.guarantee for run in saved_runs), bugs_with("breaks").get(scenario.bug, "")
+    violated = " ".join((*getattr(failure.value, "__notes__", ()), *broken))
+    if scenario.clause.startswith("END") and (scenario.bug,) in controls_of("end_to_end")[1:]:
         _, refusal = find_refusal("end_to_end", [scenario.bug])  # the saved run names a part of the theorem
         violated = {refusal.guarantee}
     assert guarantee_id(scenario.clause) in violated  # so the bug is one of this guarantee

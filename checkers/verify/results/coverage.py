@@ -189,8 +189,9 @@ def refuted_evidence(results: Sequence[Result], left_out_controls: Collection[Ev
 
 
 def is_among(piece: Evidence, controls: Collection[Evidence]) -> bool:
-    """A control that has not run may name only the guarantee of the property that it violates."""
-    return piece in controls or replace(piece, clause=piece.guarantee, catches=()) in controls
+    """A control that has not run may name only the guarantee of the property that it violates, or only its clause."""
+    vaguer = replace(piece, clause=piece.guarantee, catches=()), replace(piece, property="", catches=())
+    return any(one in controls for one in (piece, *vaguer))
 
 
 def controlled_by_proofs(held: Iterable[Evidence], results: Sequence[Result]) -> list[Evidence]:

@@ -9,6 +9,8 @@ from logproof.checkers.reference.bugs import all_bugs, further_runs
 from logproof.checkers.reference.rebalancing.checks.revocations import MEMBERS_REVOKE_WHAT_MOVES
 from logproof.checkers.results.excuses import collect_excuses
 from logproof.checkers.results.violation import Property, are_excused, count_examined
+from logproof.checkers.simulator.bugs import bugs_with
+from logproof.checkers.verify.bug_search import find_from_seeds
 from logproof.cli.simulate.property_names import properties_in
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS, CLEAN_ELECTIONS, TOPICS_STAY
 from logproof.specs.catalogue.guarantees import CLAUSES
@@ -48,14 +50,16 @@ def test_the_checks_of_the_reference_declare_no_property_outside_the_areas():
     assert used <= set(declared_rules())
 
 
-def test_the_controls_are_the_bugs_whose_saved_runs_violate_the_properties():
+def test_the_control_of_a_rule_violates_it_in_a_saved_run_or_from_seeds():
     """`verify` replays these runs. A rule whose control is a mutant need not name a bug that violates it, too."""
     bugs_by_property = {}
     for bug in (*all_bugs(), *further_runs()):
         violation = bug.read_violation()
         bugs_by_property.setdefault((violation.guarantee, violation.property, violation.expected), []).append(bug.name)
     for rule in [rule for rule in declared_rules() if rule.control]:
-        assert rule.control in bugs_by_property.get((rule.guarantee, rule.name, rule.expected), []), rule.name
+        if rule.control not in bugs_by_property.get((rule.guarantee, rule.name, rule.expected), []):
+            assert rule.control in bugs_with("breaks"), f'{rule.control} needs breaks="{rule.clause}" or a saved run'
+            assert find_from_seeds(rule.control, rule.clause, rule.name).problem is None
 
 
 def test_each_rule_names_the_clause_or_the_settings_that_a_user_would_call_broken():

@@ -6,19 +6,23 @@ import pytest
 
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.saved_evidence import SUBJECTS
-from logproof.checkers.reference.spec_controls import SPEC_CONTROLS, find_refusal, refusal_in
+from logproof.checkers.reference.spec_controls import controls_of, find_refusal, refusal_in
+from logproof.checkers.simulator.bugs import bugs_with
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.specs.followed import FOLLOWED_SPECS
 
 
 def test_each_spec_has_controls():
-    assert SPEC_CONTROLS.keys() == FOLLOWED_SPECS.keys() <= SUBJECTS.keys()
+    assert set(" ".join(bugs_with("control_of").values()).split()) == FOLLOWED_SPECS.keys() <= SUBJECTS.keys()
+    for fact in "spare_control_of", "further_control_of":
+        assert set(" ".join(bugs_with(fact).values()).split()) <= FOLLOWED_SPECS.keys()
 
 
-@pytest.mark.parametrize("spec", SPEC_CONTROLS)
+@pytest.mark.parametrize("spec", FOLLOWED_SPECS)
 def test_the_spec_refuses_a_step_of_each_control(spec):
-    assert [bug for bug in SPEC_CONTROLS[spec] if not refusal_in(known_run(bug).read_plan(), spec)] == []
-    assert find_refusal(spec)[0] == SPEC_CONTROLS[spec][0]
+    bugs = controls_of(spec)[0]
+    assert [bug for bug in bugs if not refusal_in(known_run(bug).read_plan(), spec)] == []
+    assert find_refusal(spec)[0] == bugs[0]
 
 
 def test_a_spec_that_allows_everything_has_no_control(monkeypatch):

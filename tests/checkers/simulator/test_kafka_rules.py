@@ -8,9 +8,9 @@ from logproof.checkers.reference.scenes.catalogue import ALL_SCENES
 from logproof.checkers.results.rule_names import RULE_NAMES
 from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.bugs import FACTS, bugs_with
-from logproof.checkers.simulator.departures import LEADS_TO, Departures, Replayed
+from logproof.checkers.simulator.departures import Departures, Replayed
 from logproof.checkers.simulator.finding_needs import BEYOND_SCENARIOS, NEEDS, missing_findings
-from logproof.checkers.simulator.kafka_rules import HARMFUL_RULES, RULES, is_harm, with_switches
+from logproof.checkers.simulator.kafka_rules import FACTS_OF_RULES, HARMFUL_RULES, RULES, is_harm, with_switches
 from logproof.checkers.simulator.saved.scripted_run import read_scripted_run, save_scripted_run
 from logproof.checkers.simulator.scripted.cluster import DIRECTOR
 from logproof.checkers.simulator.scripted.surroundings import setting
@@ -161,8 +161,10 @@ def test_a_refused_step_has_no_verdict_if_no_replay_fits(replayed, counts, has_v
 
 
 def test_each_rule_that_leads_to_a_property_exists():
-    assert LEADS_TO.keys() <= RULES.keys()
-    assert {name for names in LEADS_TO.values() for name in names} <= set(property_names())
+    for fact in "leads_to", "affects_logs", "only_routes", "idle_until_fail_over_of":
+        assert set() < bugs_with(fact).keys() <= RULES.keys(), fact
+    led_to = {name for facts in FACTS_OF_RULES.values() for name in facts.get("leads_to", "").split()}
+    assert led_to <= set(property_names())
 
 
 @pytest.mark.parametrize("protocol", ["eager", "cooperative", "consumer"])

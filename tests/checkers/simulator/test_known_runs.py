@@ -10,7 +10,7 @@ from msgspec import structs
 from logproof.checkers.host.files.json_input import parse_json
 from logproof.checkers.reference.bugs import all_bugs
 from logproof.checkers.reference.cluster.checks.brokers_alone import BROKER_CHECKS
-from logproof.checkers.simulator.bugs import HARMLESS, KNOWN_RUNS, OF_FUZZERS, PROFILES, bugs_with
+from logproof.checkers.simulator.bugs import KNOWN_RUNS, OF_FUZZERS, PROFILES, bugs_with
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import Phase, Search
 from logproof.checkers.simulator.saved.file import known_run
@@ -20,11 +20,9 @@ from logproof.checkers.simulator.story.text import story_lines
 from logproof.model.deployment import System
 from tools.refresh_known_runs import is_harm
 
-WITHOUT_A_RUN = set(bugs_with("needs_another_bug"))
-"""tests/model/quorum/test_replication.py injects both bugs."""
 WITHOUT_HARM = bugs_with("without_harm")
 SHOWN_BY = bugs_with("violates")
-WITH_A_RUN = [name for name in PROFILES if name not in WITHOUT_A_RUN | HARMLESS | OF_FUZZERS.keys()]
+WITH_A_RUN = [name for name in PROFILES if (KNOWN_RUNS / f"{name}.json").exists() and name not in OF_FUZZERS]
 
 
 def test_each_run_goes_on_to_the_harm() -> None:

@@ -12,16 +12,19 @@ from logproof.checkers.reference.cluster.fuzzers import aimed_faults, fault_tabl
 from logproof.checkers.reference.cluster.fuzzers.outcome import TOLERANCES, UNFOLLOWED
 from logproof.checkers.reference.fuzzers import FUZZERS, LOG_BUGS
 from logproof.checkers.reference.offsets.rules import COMMITS_COVER_ONLY_PROCESSED_RECORDS
+from logproof.checkers.reference.replication.fuzzers.controller.reference import CONTROLLER_BUGS
 from logproof.checkers.results.model_exceptions import NODES_RAISE_NO_EXCEPTION
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.search.table import Seeds
-from logproof.checkers.simulator.bugs import HARMLESS, PARTS, bugs_with
+from logproof.checkers.simulator.bugs import FACTS, HARMLESS, PARTS, bugs_with
 from logproof.checkers.simulator.result import Result as Counts
 from logproof.checkers.verify import bug_search, catalogue, fuzzing
 from logproof.checkers.verify.check import Goals
+from logproof.checkers.verify.results.coverage import coverage_of, coverage_without
 from logproof.checkers.verify.results.runner import Backlog, Result, run_one
+from logproof.checkers.verify.subjects import SUBJECTS
 from logproof.cli import verify
 from logproof.cli.simulate.property_names import properties_in
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES, Clause, Guarantee
@@ -176,10 +179,41 @@ def test_with_the_assertions_switched_off_there_is_no_verdict(guarantee, monkeyp
     assert (code, "does not find its control" in " ".join(lines)) == (2, True)
 
 
-def test_every_switch_has_a_saved_run_or_a_property_test():
-    needs_another_bug = "truncation_below_high_watermark"
-    of_property_tests = {"recovery_cuts_any_damage", "failed_log_goes_on"}
-    assert {*PARTS, *LOG_BUGS} - {bug.name for bug in all_bugs()} == {needs_another_bug, *of_property_tests, *HARMLESS}
+def test_a_fuzzer_finds_each_bug_without_a_saved_run():
+    exempt = {bug.name for bug in all_bugs()} | HARMLESS | bugs_with("needs_another_bug").keys()
+    for bug in sorted({*PARTS, *LOG_BUGS, *CONTROLLER_BUGS} - exempt):
+        clause, part_of_name = (FACTS[bug].get(fact, "") for fact in ("breaks", "violates"))
+        assert bug_search.find_from_seeds(bug, clause, part_of_name).problem is None
+
+
+@pytest.fixture
+def check_without_saved_run(monkeypatch):
+    def check_for(bug, clause):
+        monkeypatch.setattr(bug_search, "all_bugs", tuple)
+        monkeypatch.setitem(FACTS, bug, FACTS[bug] | {"breaks": clause})
+        return next(check for check in bug_search.checks() if check.name == f"bug-{bug}")
+
+    return check_for
+
+
+def test_a_bug_without_a_saved_run_is_the_control_of_its_clause(check_without_saved_run):
+    check = check_without_saved_run("answered_before_commit", "OFF-1.kept")
+    control = Result(check, check.run())
+    runs = Result(fuzzing.check_of_seeds("groups", [0, 1]), fuzzing.fuzz("groups", [0, 1]))
+
+    def has_evidence(covered):
+        return any(piece.clause == "OFF-1.kept" for one in covered for piece in one.evidence)
+
+    assert (control.outcome.caught, control.outcome.violated[0]) == ("answered_before_commit", "OFF-1.kept")
+    assert (has_evidence(coverage_of([runs])), has_evidence(coverage_of([runs, control]))) == (False, True)
+    assert has_evidence(coverage_without([check], [runs]))  # as with --quick
+
+
+def test_a_bug_that_violates_only_other_clauses_is_no_control(check_without_saved_run, monkeypatch):
+    monkeypatch.setitem(SUBJECTS, "elections", replace(SUBJECTS["elections"], seeds=Seeds(0, 0, 0, 200)))
+    assert bug_search.find_from_seeds("reassignment_keeps_old_lists").problem is None
+    outcome = check_without_saved_run("reassignment_keeps_old_lists", "OFF-1.kept").run()
+    assert (outcome.is_unknown, "no seed of elections violates OFF-1.kept" in outcome.problem) == (True, True)
 
 
 @pytest.mark.parametrize("name", FUZZERS)
@@ -232,4 +266,3 @@ def test_a_bug_that_no_seed_shows_has_a_saved_run_in_place_of_a_search():
     searched = {check.name for check in bug_search.checks()}
     unsearched = {bug.name for bug in bugs.all_bugs() if f"bug-{bug.name}-from-seeds" not in searched}
     assert unsearched == bugs_with("missed_by_seeds").keys()
-    assert len(unsearched) == 4  # the manual says so

@@ -3,7 +3,8 @@
 import pytest
 
 from logproof.checkers.reference.bugs import all_bugs
-from logproof.checkers.simulator.bugs import HARMLESS, OF_FUZZERS, PARTS, bugs_with
+from logproof.checkers.simulator.bugs import OF_FUZZERS, PARTS, bugs_with
+from logproof.checkers.simulator.saved.file import known_run
 from tests.checkers.history.anomalies.groups.reference_runs import (
     findings_in,
     random_run,
@@ -22,7 +23,7 @@ MISSED = bugs_with("missed_by_histories")
 
 def is_found(bug):
     """A random run counts only if its seed gives no finding without the bug: some settings allow duplicates."""
-    if bug not in HARMLESS and findings_in(saved_run(bug)):
+    if known_run(bug) is not None and findings_in(saved_run(bug)):
         return True
     return any(
         findings_in(random_run(bug, seed)) and findings_in(random_run(bug, seed, has_bug=False)) == [] for seed in SEEDS

@@ -35,7 +35,7 @@ def saved_choices(bug):
     return choices_from_script(read_choices(read_json(KNOWN_RUNS / f"{bug}.json")).script)
 
 
-@pytest.mark.parametrize("bug", CONTROLLER_BUGS)
+@pytest.mark.parametrize("bug", [bug.name for bug in all_bugs() if bug.name in CONTROLLER_BUGS])
 def test_the_saved_run_of_a_bug_fails_only_because_of_it_and_is_attributed_to_it(bug):
     breaks = next(known.breaks for known in all_bugs() if known.name == bug)
     assert play(saved_choices(bug), ReferenceController(bug)) == (breaks, bug)
