@@ -21,6 +21,7 @@ COMMANDS: Final = {
 
 MODES: Final = {
     "check --spec": "logproof.systems.traces.command:run_trace",
+    "check TOOL_OUTPUT": "logproof.systems.lost_messages.readers",
     "findings --reproduce": "logproof.systems.reproductions.command:show_on_cluster",
     "list SPEC": "logproof.systems.traces.description",
     "pytest --kafka": "logproof.systems.apache_kafka.scenarios.build_option:checked_build",
@@ -41,7 +42,7 @@ FORMATS: Final = {
 """What `logproof replay` calls for a saved file, by the `format`, `kind` or `fuzzer` in it."""
 
 NAMES: Final = {
-    "KafkaCluster": "logproof.testing.kafka_cluster",
+    "KafkaCluster": "logproof.systems.serve.kafka_cluster",
     "KafkaContainer": "logproof.systems.serve.kafka_container",
     "TraceResult": "logproof.systems.traces.results",
     "assert_app_holds": "logproof.systems.applications.assertion",
@@ -52,6 +53,14 @@ NAMES: Final = {
     "state_machine": "logproof.systems.in_step.state_machine",
 }
 """The module of each name that `import logproof` offers."""
+
+FIXTURE_CLASSES: Final = {
+    "crashing_disk": "logproof.systems.crashing_disk.fixture:CrashingDisk",
+    "kafka_cluster": "logproof.systems.serve.kafka_cluster:KafkaCluster",
+    "nodes": "logproof.systems.nodes.fixture:Nodes",
+    "trace": "logproof.systems.traces.recorded_trace:RecordedTrace",
+}
+"""The class of each fixture that users import from a module of `logproof.testing`."""
 
 PLUGINS: Final = {
     "crashing_disk": "logproof.systems.crashing_disk.plugin",

@@ -15,6 +15,7 @@ The tools:
     formulas        `model`
     in_step         `assert_in_step`, `state_machine` and `program_adapter`
     interleave      the marker `interleave`
+    lost_messages   `check` on what Kafka's tools print, and on exports of topics
     nodes           the fixture `nodes`
     processes       the fixture `processes`
     record          `record`, `recipes` and `systems`
@@ -32,7 +33,4 @@ What they share:
     schema_registry          a schema registry, and Avro
     system, workload         the interface of a system that can be recorded, and what its clients do
     wire                     the reference cluster behind Kafka's protocol
-
-The classes of four fixtures are in `logproof/testing/`, where the manual names them: `crashing_disk`, `kafka_cluster`,
-`nodes.fixture` and `recorded_trace`.
 """

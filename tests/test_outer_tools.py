@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -30,3 +31,12 @@ def test_the_core_imports_no_outer_tool():
     commands = sorted(COMMANDS.keys() - outer_tools.COMMANDS.keys() - {"init"})
     command = [sys.executable, "-c", PROGRAM.format(commands=commands)]
     assert subprocess.run(command, capture_output=True, text=True, check=True).stdout.split() == []  # noqa: S603
+
+
+@pytest.mark.parametrize("entry", outer_tools.FIXTURE_CLASSES.values())
+def test_the_class_of_a_fixture_has_a_public_module_whose_stub_names_it(entry):
+    module, _, name = entry.partition(":")
+    folder = Path(outer_tools.__file__).parent
+    (stub,) = (path for path in folder.glob("testing/**/*.pyi") if f"{module} import {name} as" in path.read_text())
+    public = ".".join(("logproof", *stub.relative_to(folder).with_suffix("").parts))
+    assert outer_tools.load(f"{public}:{name}") is outer_tools.load(entry)

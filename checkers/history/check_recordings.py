@@ -15,7 +15,16 @@ from logproof.checkers.history.accounting.account import Account, account_for, f
 from logproof.checkers.history.accounting.evidence import describe
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
-from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Log, Status, digest, text_of
+from logproof.checkers.history.accounting.ledger import (
+    LINE_BITS,
+    UNKNOWN,
+    Ledger,
+    Log,
+    Status,
+    canonical,
+    digest,
+    text_of,
+)
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
 from logproof.checkers.history.anomalies.allowed import allowed_in, doubts_in
@@ -66,9 +75,9 @@ from logproof.checkers.history.reading.related_files import (
     settings_for,
 )
 from logproof.checkers.history.reading.time_order import OrderBy
+from logproof.checkers.history.reading.tool_readers import FileOptions
 from logproof.checkers.history.reading.unread_fields import require_no_intervals, unread_fields, untried_field
 from logproof.checkers.history.result_anomalies import with_polls_without_result
-from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.scope import Examined, NotExamined
 from logproof.checkers.results.verdict import UserError

@@ -5,7 +5,6 @@ from argparse import ArgumentParser, BooleanOptionalAction, Namespace, _Argument
 from pathlib import Path
 from typing import cast
 
-from logproof.check_request import LogOptions, request_of
 from logproof.checkers.history.accounting.pipelines import PROMISES
 from logproof.checkers.history.anomalies.catalogue import SEVERITY_OF
 from logproof.checkers.history.check_history import CheckOptions
@@ -24,6 +23,7 @@ from logproof.checkers.history.formats.call_outcome import parse_outcomes
 from logproof.checkers.history.linearizability.check import STEPS_MAX
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, resolve_model
+from logproof.checkers.history.log_options import LogOptions, request_of
 from logproof.checkers.history.logs.settings import Settings
 from logproof.checkers.history.reading.detect import AUTO, FORMATS, Progress
 from logproof.checkers.history.reading.recordings import ReadOptions, Recordings
@@ -35,14 +35,13 @@ from logproof.cli.help_text import Values
 from logproof.cli.options import add_flag, add_list, add_number, add_output, add_verbose
 from logproof.cli.report import Report, emit
 from logproof.cli.spec_arguments import parse_bound
-from logproof.cli.trace_options import add_trace_arguments, refuse_other_options, refuse_trace_options
+from logproof.cli.trace_options import TRIES_MAX, add_trace_arguments, refuse_other_options, refuse_trace_options
 from logproof.cli.units import size
 from logproof.outer_tools import MODES, load
 from logproof.reports.history_verdict.json_form import SHOWN_JSON, as_json, losses_in
 from logproof.reports.history_verdict.progress import read_progress
 from logproof.reports.history_verdict.text import SHOWN, page_headline, remarks, report
 from logproof.specs.catalogue import NAMES
-from logproof.trace_limit import TRIES_MAX
 lazy from logproof.reports.pages.history_page import Verdict, history_page
 
 CORES_MAX = 12

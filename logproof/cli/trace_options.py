@@ -6,6 +6,8 @@ from typing import Final
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.options import add_list
 
+TRIES_MAX: Final = 200_000
+"""The default of `--max-steps`: how many steps a search may try in a row without coming to a new line."""
 ONLY_FOR_TRACES: Final = ("hidden", "bug", "require", "expected_failures")
 OPTIONS: Final = frozenset(
     {*ONLY_FOR_TRACES, "file", "spec", "html", "partial", "set", "max_steps", "max_size", "verbose", "help"}

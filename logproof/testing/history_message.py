@@ -5,13 +5,13 @@ import shlex
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from logproof.check_request import LogOptions, command_words
 from logproof.checkers.history.anomalies.catalogue import ACCOUNT_ANOMALIES, EXPLANATIONS
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.history import NONE, History, Json
 from logproof.checkers.history.findings.examined import unexamined
 from logproof.checkers.history.findings.failure_rule import NOT_LINEARIZABLE, OTHER_FINDINGS
 from logproof.checkers.history.findings.losses import LostMessage
+from logproof.checkers.history.log_options import LogOptions, command_words
 from logproof.checkers.history.models.model_choice import LOG, OFFSETS, SILENT_MODEL, UNDECIDED_MODEL
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError

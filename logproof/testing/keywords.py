@@ -3,7 +3,7 @@
 import json
 import re
 
-from logproof.check_request import LogOptions
+from logproof.checkers.history.log_options import LogOptions
 
 FLAGS = {"--partial": "partial=True", "--no-partial": "partial=False", "--ends-early": "ends_early=True"}
 WITH_VALUES = [option for name in LogOptions.__annotations__ if (option := f"--{name.replace('_', '-')}") not in FLAGS]

@@ -23,7 +23,6 @@ from types import TracebackType
 from typing import Any, Self, Unpack
 from weakref import WeakKeyDictionary
 
-from logproof.check_request import LogOptions, as_tuple, request_of
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
@@ -38,6 +37,7 @@ from logproof.checkers.history.formats.method_calls import (
     reading_calls,
 )
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, resolve_model
+from logproof.checkers.history.log_options import LogOptions, as_tuple, request_of
 from logproof.checkers.history.logs.producers import PRODUCER_NAME
 from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.host.begun import End, NothingExamined

@@ -13,7 +13,7 @@ import pytest
 from logproof.testing.pytest_plugin import kept_file
 
 if TYPE_CHECKING:
-    from logproof.testing.crashing_disk import CrashingDisk
+    from logproof.systems.crashing_disk.fixture import CrashingDisk
 
 
 @pytest.fixture
@@ -22,7 +22,7 @@ def crashing_disk(request: pytest.FixtureRequest, tmp_path: Path) -> CrashingDis
 
     crashing_disk.assert_survives(program, judge)
     """
-    from logproof.testing.crashing_disk import CrashingDisk  # noqa: PLC0415 - see the module
+    from logproof.systems.crashing_disk.fixture import CrashingDisk  # noqa: PLC0415 - see the module
 
     folder = tmp_path / "disk"
     folder.mkdir()

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from logproof.checkers.host.places import is_users_frame
 from logproof.checkers.host.watched_world import WATCHED
-from logproof.systems.event_loop.threads import is_locked, take_lock
+from logproof.systems.event_loop.threads import is_locked, running_thread, take_lock
 from logproof.systems.event_loop.type_methods import replace_methods
 from logproof.systems.event_loop.world import World
 
@@ -66,7 +66,7 @@ def simulated_acquire(real: Callable[..., bool]) -> Callable[..., bool]:
                 TAKEN_BY_USER.pop(lock, None)
             return is_taken
         is_of_user = is_called_by_user(sys._getframe(1))
-        running = None if world.threads is None else world.threads.running
+        running = running_thread(world)
         if running is not None and is_of_user:
             running.count_step()
         if blocking and (is_of_user or lock in TAKEN_BY_USER):

@@ -264,10 +264,21 @@ class Threads:
 
 def threads_of(world: World) -> Threads:
     """The threads of a world. A world without any does not pay for them."""
-    if world.threads is None:
-        world.threads = Threads(world)
-        world.on_threads(world.threads)
-    return world.threads
+    threads = started_threads(world)
+    if threads is None:
+        world.threads = threads = Threads(world)
+        world.on_threads()
+    return threads
+
+
+def started_threads(world: World) -> Threads | None:
+    """The threads of a world, if it has ever had any."""
+    return world.threads if isinstance(world.threads, Threads) else None
+
+
+def running_thread(world: World) -> BackgroundThread | None:
+    """The background thread whose turn it is, or None in the turn of the main thread."""
+    return world.threads.running if isinstance(world.threads, Threads) else None
 
 
 def taken_lock() -> _thread.LockType:
@@ -289,9 +300,8 @@ class Lock:
         world = WATCHED.world
         if world is None or not blocking:
             return REAL_ACQUIRE(self.real, blocking, timeout)
-        threads = world.threads
-        if threads is not None and threads.running is not None:
-            threads.running.count_step()
+        if (running := running_thread(world)) is not None:
+            running.count_step()
         return take_lock(world, self.real, REAL_ACQUIRE, timeout)
 
     __enter__ = acquire
@@ -315,7 +325,7 @@ def take_lock(world: World, lock: Any, acquire: Callable[..., bool], timeout: fl
     while not acquire(lock, blocking=False):
         if world.now >= deadline:
             return False
-        threads = world.threads
+        threads = started_threads(world)
         is_alone = threads is None or not (threads.alive or threads.running)
         if deadline == inf and is_alone:  # only a thread outside can release it
             return acquire(lock)

@@ -1,14 +1,9 @@
 """The time and the choices of one simulated process, which all of its event loops share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from math import inf
 from random import Random  # noqa: TID251 - it is always given a seed
-from typing import TYPE_CHECKING, Final, NoReturn
-
-if TYPE_CHECKING:
-    from logproof.systems.event_loop.threads import Threads
+from typing import Final, NoReturn, Protocol
 
 EPOCH_SECONDS: Final = 1_800_000_000
 """The date at which each run begins: 15 January 2027."""
@@ -38,6 +33,13 @@ def choose_by_seed(seed: int) -> Choose:
     return lambda count, _what: int(fraction() * count)
 
 
+class Background(Protocol):
+    """The background threads of a world, which run while its main thread waits."""
+
+    def run_due(self) -> None: ...
+    def wait(self, deadline: float, condition: Callable[[], bool]) -> None: ...
+
+
 class World:
     """Time stands still while code runs, and jumps when all of it waits."""
 
@@ -55,8 +57,8 @@ class World:
         self.on_doubt: Callable[[str], None] = lambda _reason: None
         self.wait: Callable[[float], None] = self.skip_to
         """Lets time pass up to a deadline. Where there are other processes, it returns as soon as one sends data."""
-        self.threads: Threads | None = None
-        self.on_threads: Callable[[Threads], None] = lambda _threads: None
+        self.threads: Background | None = None
+        self.on_threads: Callable[[], None] = lambda: None
         """Is called before the first background thread starts."""
         self.before_local_write: Callable[[], None] = lambda: None
         """Is called before a commit in SQLite."""

@@ -9,7 +9,6 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logproof.checkers.history.tool_output.export_columns import plain_name
 from logproof.checkers.host.files.csv_table import (
     DELIMITERS,
     TITLE_LINES_MAX,
@@ -21,6 +20,7 @@ from logproof.checkers.host.files.csv_table import (
 from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.verdict import UserError
+from logproof.systems.lost_messages.export_columns import plain_name
 
 KEYS_MAX: Final = 1_000_000
 NO_KEY: Final = frozenset({"", "null"})

@@ -27,7 +27,7 @@ from logproof.systems.event_loop.loop import VirtualLoop
 from logproof.systems.event_loop.network import Network
 from logproof.systems.event_loop.own_tasks import rename_own_task
 from logproof.systems.event_loop.replacements import enter
-from logproof.systems.event_loop.threads import BackgroundThread, Threads
+from logproof.systems.event_loop.threads import BackgroundThread, running_thread, started_threads, threads_of
 from logproof.systems.event_loop.trace import TraceLine
 from logproof.systems.event_loop.world import Deadlock, NoVerdict, World, choose_by_seed
 from logproof.systems.interleave.fixtures import Fixtures
@@ -40,7 +40,7 @@ from logproof.testing.recorded_history import RecordedHistory
 if TYPE_CHECKING:
     from logproof.systems.nodes.faults import Faults
     from logproof.systems.traces.lines import Line
-    from logproof.testing.recorded_trace import RecordedTrace
+    from logproof.systems.traces.recorded_trace import RecordedTrace
 
 RANDOM_SEEDS: Final = 1 << 20
 CLEANING_TURNS: Final = 10_000
@@ -218,8 +218,8 @@ class Run:
             if tasks:
                 self._loop.run_until_complete(asyncio.gather(*tasks, return_exceptions=True))
             self._loop.run_until_complete(self._loop.shutdown_asyncgens())
-        if self.world.threads is not None:
-            self.world.threads.abandon()
+        if (threads := started_threads(self.world)) is not None:
+            threads.abandon()
         self._loop.close()
         if self._history is not None:
             self._history.close(keep=self.error is not None)
@@ -241,17 +241,19 @@ class Run:
             self.world.turns_max = self.world.turns + CLEANING_TURNS
 
     def _with_tasks(self, text: str) -> str:
-        threads = () if self.world.threads is None else self.world.threads.alive
+        started = started_threads(self.world)
+        threads = () if started is None else started.alive
         waiting_threads = (f"{thread.name} waits at {thread.line}" for thread in threads if thread.line)
         return "\n  ".join([text, *waiting_tasks(self._loop), *waiting_threads])
 
-    def _watch_threads(self, threads: Threads) -> None:
+    def _watch_threads(self) -> None:
+        threads = threads_of(self.world)
         threads.on_switch = self._note_switch
         threads.takes_error = self._take_error_of_thread
         threads.is_held = lambda context: self._faults is not None and self._faults.is_held(context)
 
     def _take_error_of_thread(self, error: BaseException) -> bool:
-        thread = None if self.world.threads is None else self.world.threads.running
+        thread = running_thread(self.world)
         process = None if thread is None or thread.context is None else process_of(thread.context)
         if is_failed_assertion(error):
             self._unhandled.append(error)
@@ -261,8 +263,8 @@ class Run:
 
     def _name_of_caller(self) -> str:
         """The name that the story has for the thread or the task that runs."""
-        if self.world.threads is not None and self.world.threads.running is not None:
-            return self.world.threads.running.name
+        if (thread := running_thread(self.world)) is not None:
+            return thread.name
         task = asyncio.current_task(self._loop)
         return "a callback" if task is None else task.get_name()
 
@@ -277,7 +279,7 @@ class Run:
 
     def _new_trace(self) -> RecordedTrace:
         with watching(None):
-            from logproof.testing.recorded_trace import RecordedTrace  # noqa: PLC0415 - few tests need it
+            from logproof.systems.traces.recorded_trace import RecordedTrace  # noqa: PLC0415 - few tests need it
 
         self._trace = RecordedTrace(self.test.kept_file(".trace.jsonl"))
         self._trace._on_step = self._note_line
@@ -291,8 +293,13 @@ class Run:
 
     def _new_nodes(self) -> object:
         with watching(None):
-            from logproof.systems.nodes import connections, crash_points, disks, faults  # noqa: PLC0415
-            from logproof.testing.nodes import fixture  # noqa: PLC0415
+            from logproof.systems.nodes import (  # noqa: PLC0415
+                connections,
+                crash_points,
+                disks,
+                faults,
+                fixture,
+            )
 
         router = connections.Router(self._loop, self._choices, self._note, partial(self._note, is_fault=True))
         self._loop.network.router = router
@@ -312,7 +319,7 @@ class Run:
     def _new_cluster(self) -> object:
         with watching(None):
             from logproof.systems.serve.broker_drivers import SimulatedBrokers  # noqa: PLC0415 - they need the extra `wire`
-            from logproof.testing.kafka_cluster import KafkaCluster  # noqa: PLC0415
+            from logproof.systems.serve.kafka_cluster import KafkaCluster  # noqa: PLC0415
 
         mark = self.test.cluster_mark
         driver = SimulatedBrokers(self._loop, self._note)

@@ -34,12 +34,12 @@ from logproof.systems.traces.check import check_logged
 from logproof.systems.traces.lines import Line
 from logproof.systems.traces.notes import TraceNotes
 from logproof.systems.traces.reading.files import LoggedTrace, read_files
+from logproof.systems.traces.recorded_trace import options_of_command
 from logproof.systems.traces.report import counts_text, trace_lines
 from logproof.systems.traces.results import TraceOptions, TraceResult
 from logproof.systems.traces.wording import listed
 from logproof.testing import notes
 from logproof.testing.kept_files import shorten_path
-from logproof.testing.recorded_trace import options_of_command
 
 CLIENTS_SPEC: Final = "log_contract"
 CLIENTS_FILE: Final = "clients.jsonl"

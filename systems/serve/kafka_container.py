@@ -10,9 +10,9 @@ from typing import Final, Self
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK
+from logproof.systems.serve.kafka_cluster import KafkaCluster
 from logproof.systems.wire.differences import TUNING
 from logproof.systems.wire.settings import BROKER_SETTINGS
-from logproof.testing.kafka_cluster import KafkaCluster
 
 CONTAINER_SETTINGS: Final = re.compile(
     r"listener|zookeeper|controller|\.opts$|^(broker|node|cluster)\.id$|^process\.roles$|^log4j|^kraft\.|^enable\.kraft$"

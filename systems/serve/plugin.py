@@ -14,7 +14,7 @@ from logproof.testing.end_of_test import FAILED
 from logproof.testing.pytest_plugin import REPORT_SECTIONS, SESSION_SECTIONS, kept_file
 
 if TYPE_CHECKING:
-    from logproof.testing.kafka_cluster import KafkaCluster
+    from logproof.systems.serve.kafka_cluster import KafkaCluster
 
 
 @pytest.fixture
@@ -25,7 +25,7 @@ def kafka_cluster(request: pytest.FixtureRequest) -> Iterator[KafkaCluster]:
 
     Configure them with `@pytest.mark.kafka_cluster({"num.partitions": 4}, users={"alice": "secret"}, tls=True)`.
     """
-    from logproof.testing.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
+    from logproof.systems.serve.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
 
     mark = request.node.get_closest_marker("kafka_cluster") or pytest.mark.kafka_cluster.mark
     cluster = KafkaCluster(kept_file(request, ".brokers.jsonl"), *mark.args, **mark.kwargs)
@@ -40,7 +40,7 @@ def shared_kafka_cluster(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[KafkaCluster]:
     """One `kafka_cluster` for the whole run, which fixtures of any scope can use. Each worker of xdist has its own."""
-    from logproof.testing.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
+    from logproof.systems.serve.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
 
     cluster = KafkaCluster(tmp_path_factory.mktemp("shared_kafka_cluster") / "brokers.jsonl")
     request.session.stash.setdefault(SESSION_SECTIONS, {})["warnings of shared_kafka_cluster"] = (

@@ -6,6 +6,7 @@ from pathlib import Path
 from logproof.api import instance_of
 from logproof.checkers.host.load_spec import load_spec
 from logproof.checkers.results.verdict import UserError
+from logproof.cli.trace_options import TRIES_MAX
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance, variants
 from logproof.specs.language.nearest_names import hint_for
@@ -13,7 +14,6 @@ from logproof.systems.traces.check import check_logged
 from logproof.systems.traces.lines import as_logged
 from logproof.systems.traces.reading.files import read_files, read_steps
 from logproof.systems.traces.results import TraceOptions, TraceResult
-from logproof.trace_limit import TRIES_MAX
 
 
 def as_names(names: Collection[str]) -> list[str]:

@@ -4,13 +4,13 @@ from argparse import Namespace
 
 from logproof.cli.report import Report, emit
 from logproof.cli.spec_arguments import parse_bound
+from logproof.cli.trace_options import TRIES_MAX
 from logproof.systems.traces.api import trace_instances
 from logproof.systems.traces.check import check_logged
 from logproof.systems.traces.reading.files import read_files
 from logproof.systems.traces.reading.settings import read_expected_failures
 from logproof.systems.traces.report import trace_json, trace_lines
 from logproof.systems.traces.results import TraceOptions, TraceResult
-from logproof.trace_limit import TRIES_MAX
 lazy from logproof.systems.traces.page import trace_page
 
 

@@ -15,7 +15,7 @@ from logproof.testing import notes
 from logproof.testing.pytest_plugin import kept_file
 
 if TYPE_CHECKING:
-    from logproof.testing.recorded_trace import RecordedTrace
+    from logproof.systems.traces.recorded_trace import RecordedTrace
 
 
 TRACE = pytest.StashKey["RecordedTrace"]()
@@ -40,7 +40,7 @@ def trace(request: pytest.FixtureRequest) -> RecordedTrace:
 
     A test fails if it records a trace and neither checks nor saves it. Steps after its last check are checked too.
     """
-    from logproof.testing.recorded_trace import RecordedTrace  # noqa: PLC0415 - see the module
+    from logproof.systems.traces.recorded_trace import RecordedTrace  # noqa: PLC0415 - see the module
 
     __tracebackhide__ = True
     recorded = RecordedTrace(kept_file(request, ".trace.jsonl"))

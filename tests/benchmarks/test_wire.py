@@ -20,7 +20,7 @@ from confluent_kafka import Producer
 from logproof import assert_app_holds
 from logproof.checkers.host.clock import now
 from logproof.systems.brokers.kafka_cluster import KafkaCluster as ApacheKafka
-from logproof.testing.kafka_cluster import KafkaCluster
+from logproof.systems.serve.kafka_cluster import KafkaCluster
 from tests.command_line import heed_ctrl_c
 from tests.systems.applications.test_frameworks import FRAMEWORKS
 from tests.systems.applications.test_search import WORKERS, search

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-import logproof.testing.crashing_disk
+import logproof.systems.crashing_disk.fixture
 import logproof.testing.recorded_history  # pytester unloads what is loaded during its runs
 from logproof.testing import pytest_plugin
 

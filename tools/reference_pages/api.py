@@ -62,7 +62,8 @@ def source_of(module: str) -> ast.Module:
     found = find_spec(module)
     if found is None or found.origin is None:
         raise ModuleNotFoundError(module)
-    return ast.parse(Path(found.origin).read_bytes())
+    stub = Path(found.origin).with_suffix(".pyi")
+    return ast.parse((stub if stub.exists() else Path(found.origin)).read_bytes())
 
 
 def definitions_in(body: Sequence[ast.stmt]) -> Iterator[tuple[str, ast.stmt, str]]:

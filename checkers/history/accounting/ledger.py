@@ -5,6 +5,7 @@ two places are compared only if they are in the same file, so no result rests on
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum, auto
 from functools import cached_property
@@ -41,6 +42,14 @@ def text_of(value: Json) -> str:
     if value is None or value == "":
         return "null"
     return value if isinstance(value, str) else msgspec.json.encode(value, order="sorted").decode()
+
+
+def canonical(value: Json) -> Json:
+    """A text that is a JSON object or array, rewritten without spaces and with sorted fields. Other values stay."""
+    if isinstance(value, str) and value.lstrip().startswith(("{", "[")):
+        with suppress(msgspec.DecodeError, RecursionError, UnicodeError):
+            return text_of(msgspec.json.decode(value))
+    return value
 
 
 def digest(value: Json) -> int:

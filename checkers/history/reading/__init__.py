@@ -1,1 +1,1 @@
-"""From the files that a user names to histories. The readers of single formats are in `formats` and `tool_output`."""
+"""From the files that a user names to histories. The readers of single formats are in `formats`."""

@@ -20,8 +20,7 @@ from logproof.checkers.history.formats.jepsen_text import EVENT, LOGGED_EVENT, r
 from logproof.checkers.history.formats.json_lines import read_json, read_json_lines
 from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
 from logproof.checkers.history.formats.porcupine import read_porcupine
-from logproof.checkers.history.tool_output import console_consumer, console_values, dump_log, end_offsets, verifiable
-from logproof.checkers.history.tool_output.exports import header_of_export, is_record, records_in
+from logproof.checkers.history.reading.tool_readers import TOOL_FORMATS, tool_readers
 from logproof.checkers.host.files.decompress import DETECTION_BYTES, UNPACKED_BYTES_MAX, peek, read_chunks
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.verdict import UserError
@@ -36,17 +35,6 @@ READERS: Mapping[str, Callable[[Iterable[bytes], str], History]] = {
     "jepsen-log": read_log,
     **ROW_READERS,
 }
-TOOL_FORMATS = (
-    "verifiable",
-    "kcat",
-    "console-consumer",
-    "dump-log",
-    "csv",
-    "json-export",
-    "get-offsets",
-    "console-values",
-)
-"""The formats that have messages, but no order of all events; see `checkers.history.reading.recordings`."""
 AUTO = "auto"
 FORMATS = (AUTO, *READERS, *TOOL_FORMATS)
 """The values of `--format`."""
@@ -121,22 +109,27 @@ def detect_format(start: bytes, name: str, others: Sequence[bytes] = ()) -> str:
     if is_call_rows(start):
         return "calls"
     if re.match(r'\[?\s*\{\s*["}]', text):
-        return _detect_json_format(start, name) or _detect_values(text, others) or _layout_of_json(start, name)
+        return (
+            _detect_json_format(start, name)
+            or tool_readers().format_of_values(text, others)
+            or _layout_of_json(start, name)
+        )
     for format, is_detected in (  # noqa: A001
         ("edn", re.match(r"[\[(]?\s*(?:#[\w.]+\s*)?\{\s*:", text)),
         ("jepsen-txt", EVENT.match(text)),
         ("jepsen-log", LOGGED_EVENT.search(text)),
-        ("dump-log", dump_log.BEGINNING.search(text)),
-        ("console-consumer", console_consumer.BEGINNING.search(text)),
-        ("csv", header_of_export(start)),
     ):
         if is_detected:
             return format
-    detected = _detect_json_format(start, name) or _detect_values(text, others)
+    tools = tool_readers()
+    detected = (
+        tools.format_of_text(start, text)
+        or _detect_json_format(start, name)
+        or tools.format_of_values(text, others)
+        or tools.format_of_offsets(text)
+    )
     if detected is not None:
         return detected
-    if end_offsets.LINE.search(text):
-        return "get-offsets"
     if text[0] in "{[(#;":
         return "edn"
     choices = ", ".join(choice for choice in FORMATS if choice != AUTO)
@@ -145,11 +138,6 @@ def detect_format(start: bytes, name: str, others: Sequence[bytes] = ()) -> str:
         advice = "Jepsen writes the same history as history.edn and history.txt beside it: give one of these"
     first_line = shorten_value(text.partition("\n")[0])
     raise UserError(f"{name}, line 1: {first_line}: no known history format begins like this; {advice}")
-
-
-def _detect_values(text: str, others: Sequence[bytes]) -> str | None:
-    has_values = console_values.is_console_values(text) or console_values.has_values_of(text, others)
-    return "console-values" if has_values else None
 
 
 def _detect_json_format(start: bytes, name: str) -> str | None:
@@ -166,10 +154,8 @@ def _detect_json_format(start: bytes, name: str) -> str | None:
             )
         if "process" in decoded and ("f" in decoded or decoded.get("type") in ("invoke", "ok", "fail", "info")):
             return "json-lines" if is_line else "json"
-        if isinstance(decoded.get("name"), str) and decoded["name"] in verifiable.NAMES:
-            return "verifiable"
-        if is_record(records_in(decoded)[0]):
-            return "kcat" if "payload" in decoded and fields & {"tstype", "broker"} else "json-export"
+        if tool_format := tool_readers().format_of_object(decoded):
+            return tool_format
         is_logged |= {"logger_name", "message"} <= fields
     return "jepsen-log" if is_logged else None
 

@@ -1,6 +1,6 @@
 """Opens the files that the user names, and reads them: one history as it is, and anything else into one ledger."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from pathlib import Path
@@ -8,30 +8,10 @@ from pathlib import Path
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.events.history import History
 from logproof.checkers.history.formats.call_outcome import StatedOutcomes
-from logproof.checkers.history.formats.json_objects import first_objects
 from logproof.checkers.history.reading.detect import AUTO, READERS, ROW_READERS, OpenFile, Progress, open_files
-from logproof.checkers.history.tool_output.console_consumer import read_console_consumer
-from logproof.checkers.history.tool_output.console_values import read_console_values
-from logproof.checkers.history.tool_output.dump_log import read_dump_log
-from logproof.checkers.history.tool_output.end_offsets import read_end_offsets
-from logproof.checkers.history.tool_output.export_columns import find_columns
-from logproof.checkers.history.tool_output.exports import read_csv, read_json_export, read_kcat, records_in
-from logproof.checkers.history.tool_output.tool_file import FileOptions, ToolFile
-from logproof.checkers.history.tool_output.verifiable import SUCCESS, read_verifiable
+from logproof.checkers.history.reading.tool_readers import FileOptions, tool_readers
 from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.results.verdict import UserError
-
-TOOL_READERS: Mapping[str, Callable[[ToolFile, bytes, Iterable[bytes]], None]] = {
-    "verifiable": read_verifiable,
-    "kcat": read_kcat,
-    "dump-log": read_dump_log,
-    "json-export": read_json_export,
-    "csv": read_csv,
-    "console-consumer": read_console_consumer,
-    "console-values": read_console_values,
-    "get-offsets": read_end_offsets,
-}
-"""The readers of the formats that are no histories. Files are read in this order: those without a topic come last."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,11 +27,6 @@ class ReadOptions:
     """Further files: exports whose records are acknowledgements."""
     progress: Progress | None = None
     outcomes: StatedOutcomes = field(default_factory=dict)
-
-
-def _has_structured_value(record: Mapping[str, object]) -> bool:
-    value_column = find_columns(record).get("value", "")
-    return isinstance(record.get(value_column), dict | list)
 
 
 class Recordings:
@@ -89,8 +64,8 @@ class Recordings:
         """Raise UserError if two files begin with the same acknowledgements, at the same times."""
         files = sorted(
             (file.start, file.name)
-            for file in self.files
-            if file.format == "verifiable" and SUCCESS.encode() in file.start and b'"timestamp"' in file.start
+            for _, file in self.tool_files()
+            if tool_readers().has_dated_acknowledgements(file.format, file.start)
         )
         for (start, name), (longer, other) in pairwise(files):
             if longer.startswith(start):
@@ -115,19 +90,13 @@ class Recordings:
 
     def has_structured_values(self) -> bool:
         """Whether an export begins with values that are JSON objects or arrays, and not texts."""
-        for _, file in self.tool_files():
-            if file.format not in ("json-export", "kcat"):
-                continue
-            for decoded, _ in first_objects(file.start):
-                if any(map(_has_structured_value, records_in(decoded))):
-                    return True
-        return False
+        return any(tool_readers().has_structured_values(file.format, file.start) for _, file in self.tool_files())
 
     def read_tools(self, builder: LedgerBuilder, common: FileOptions) -> None:
         """Add the files that are no histories to a ledger. Raises UserError."""
         options = self._options
-        order = list(TOOL_READERS)
-        for number, file in sorted(self.tool_files(), key=lambda entry: (order.index(entry[1].format), entry[1].name)):
+        rank = tool_readers().reading_rank
+        for number, file in sorted(self.tool_files(), key=lambda entry: (rank(entry[1].format), entry[1].name)):
             # The name under which each option lists this file, or else "", which stands for all files.
             topic_key, partition_key, group_key = (
                 next((name for name in (*self._names(number), "") if name in values), "")
@@ -140,6 +109,4 @@ class Recordings:
                 group=options.groups.get(group_key),
                 is_sent=self._is_sent[number],
             )
-            tool_file = ToolFile(builder, number, file.format, file_options)
-            TOOL_READERS[file.format](tool_file, file.start, file.chunks)
-            tool_file.finish()
+            tool_readers().read(builder, number, file, file_options)

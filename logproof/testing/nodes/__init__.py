@@ -1,1 +1,1 @@
-"""The class of the fixture `nodes`, at the path that the manual names. The rest is in `systems/nodes/`."""
+"""The public name of the class of the fixture `nodes`. The tool is in `systems/nodes/`."""

@@ -28,6 +28,7 @@ from logproof.systems.event_loop.loop import VirtualLoop
 from logproof.systems.event_loop.network import Network, Send
 from logproof.systems.event_loop.replacements import enter, replacements
 from logproof.systems.event_loop.stalls import modules_in
+from logproof.systems.event_loop.threads import started_threads
 from logproof.systems.event_loop.world import World, choose_by_seed
 
 FORK = b"F"
@@ -120,8 +121,8 @@ class Guest:
         sys.addaudithook(self.notice_file_change)
         with enter(self.world):
             code = run_program(self.settings["arguments"])
-            if self.world.threads is not None:
-                self.world.threads.finish()
+            if (threads := started_threads(self.world)) is not None:
+                threads.finish()
             atexit._run_exitfuncs()
             flush_files()
             self.exit(code)

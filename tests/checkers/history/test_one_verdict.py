@@ -7,8 +7,8 @@ from random import Random  # noqa: TID251 - always with a seed
 import pytest
 
 from logproof import RecordedHistory, UserError, check_history
-from logproof.check_request import command_words
 from logproof.checkers.history.formats.json_lines_writer import LINE_FIELDS, Event
+from logproof.checkers.history.log_options import command_words
 from tests.checkers.history.anomalies.groups.forms import Form, history_files
 from tests.checkers.history.anomalies.groups.short_runs import WRONG_STEPS, generate
 from tests.checkers.history.anomalies.test_groups import READ, call, commit, end_offset, poll, sends

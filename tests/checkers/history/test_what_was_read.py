@@ -15,7 +15,7 @@ from tests.checkers.history.accounting.world import DEFECTS, World
 from tests.checkers.history.anomalies.test_plain_rules import Chaos
 from tests.seed_blocks import deep_blocks
 
-RECORDED = Path(__file__).parent / "tool_output" / "recorded"
+RECORDED = Path(__file__).parents[2] / "systems" / "lost_messages" / "recorded"
 UNRELATED = {
     "history": '{"process":9,"type":"invoke","f":"send","value":[["send","other-0",{"id":0}]]}\n'
     '{"process":9,"type":"ok","f":"send","value":[["send","other-0",[0,{"id":0}]]]}\n'

@@ -18,7 +18,7 @@ from logproof.model.log.disk.file_disk import FileDisk
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import records
 from logproof.systems.crashing_disk import any_program
-from logproof.testing.crashing_disk import CrashingDisk
+from logproof.systems.crashing_disk.fixture import CrashingDisk
 from tests.model.log.logs import batch, content
 
 NEVER_FLUSHED = """\

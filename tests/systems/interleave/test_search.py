@@ -6,7 +6,7 @@ import shlex
 import pytest
 
 import logproof.systems.interleave.search
-import logproof.testing.kafka_cluster  # noqa: F401 - pytester unloads what is loaded during its runs
+import logproof.systems.serve.kafka_cluster  # noqa: F401 - pytester unloads what is loaded during its runs
 from logproof.systems.event_loop import stalls, world
 from tests.tree import ROOT
 

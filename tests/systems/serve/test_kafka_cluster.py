@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from logproof import UserError
 from logproof.model.log.records.batch import Batch, encode
 from logproof.model.log.records.record import Record
-from logproof.testing.kafka_cluster import KafkaCluster
+from logproof.systems.serve.kafka_cluster import KafkaCluster
 from tests.systems.wire.scripts import Client, batch, eventually, frame_of
 
 QUICK = {"log_level": 0, "retry.backoff.ms": 1, "reconnect.backoff.ms": 1}

@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import Producer
 
 from logproof.systems.kafka_client.connection import exchange
-from logproof.testing.kafka_cluster import KafkaCluster
+from logproof.systems.serve.kafka_cluster import KafkaCluster
 from tests.systems.wire.scripts import SECONDS, eventually
 
 USERS = {"alice": "sec=ret²"}

@@ -14,12 +14,12 @@ from logproof.checkers.host.begun import NothingExamined
 from logproof.model.log.records.batch import Batch, encode
 from logproof.model.log.records.record import Record
 from logproof.systems.kafka_client.connection import errors_in
+from logproof.systems.serve.kafka_cluster import KafkaCluster
 from logproof.systems.wire import settings
 from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.apis.table import APIS
 from logproof.systems.wire.codec import API_KEYS, Header, decode_request, encode_request
 from logproof.systems.wire.control import Control
-from logproof.testing.kafka_cluster import KafkaCluster
 from tests.systems.wire.scripts import Client, batch
 
 TOPIC = {"resource_type": 2, "resource_name": "t"}

@@ -12,10 +12,10 @@ import pytest
 
 from logproof.checkers.history.events.history import EventType
 from logproof.checkers.history.reading.detect import FORMATS, detect_format, read_history
-from logproof.checkers.history.reading.recordings import TOOL_READERS
 from logproof.checkers.host.files import decompress as opening
 from logproof.checkers.host.files.decompress import numbered_lines, read_chunks, whole_lines
 from logproof.checkers.results.verdict import UserError
+from logproof.systems.lost_messages.readers import TOOL_READERS
 from tests.checkers.history.histories import content
 
 JSON_LINES = b'{"process": 0, "type": "invoke", "f": "read"}\n{"process": 0, "type": "ok", "f": "read", "value": 3}\n'

@@ -1,7 +1,7 @@
 """Makes the files in `recorded/` with the real tools, against an Apache Kafka that it starts on 127.0.0.1.
 
     logproof systems install kafka
-    python -m tests.checkers.history.tool_output.record_with_tools
+    python -m tests.systems.lost_messages.record_with_tools
 
 It needs kcat on the path, and Maven for the jar of Kafka's tools. The files that are there now were written by
 Apache Kafka 4.4.0 and kcat 1.7.1.

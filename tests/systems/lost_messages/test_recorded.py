@@ -13,8 +13,8 @@ from logproof.checkers.history.reading.detect import detect_format
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.kafka_install import VERSION, installed_jars
-from tests.checkers.history.tool_output.record_with_tools import RECORDED, SETTINGS, record_lost_leader
 from tests.command_line import logproof
+from tests.systems.lost_messages.record_with_tools import RECORDED, SETTINGS, record_lost_leader
 
 PRODUCER = RECORDED / "producer.jsonl"
 READERS = {
@@ -191,5 +191,5 @@ def test_apache_kafka_with_acks_1_loses_as_many_messages_as_a_set_difference_has
 
 def test_the_result_in_the_docs_is_that_for_the_recorded_loss():
     lines = logproof("check", *sorted(RECORDED.glob("lossy-*")))[1][:5]
-    page = (Path(__file__).parents[4] / "docs" / "guides/recordings.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[3] / "docs" / "guides/recordings.md").read_text(encoding="utf-8")
     assert "\n".join(f"    {line}".rstrip() for line in lines) in page

@@ -25,6 +25,7 @@ from logproof.checkers.history.accounting.ledger import (
     Records,
     Source,
     Status,
+    canonical,
     digest,
     marks_of,
     records_of,
@@ -36,6 +37,7 @@ from logproof.checkers.history.events.grouping import Ints, number_pairs
 from logproof.checkers.history.events.history import NIL, NONE, Json
 from logproof.checkers.history.formats.skipped_lines import Kind, SkippedLines
 from logproof.checkers.history.logs.message_ids import OFFSET, find_id, lacks_id
+from logproof.checkers.history.reading.tool_readers import FileOptions
 from logproof.checkers.host.files.json_input import MAX_INTEGER
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
@@ -53,29 +55,6 @@ SHARE_GROUP = "(share group)"
 Stream = tuple[int, Status | None]
 """A client and a status. The lines of its records ascend."""
 ENCODER = msgspec.msgpack.Encoder(enc_hook=lambda _: None)  # NOT_PRINTED is kept as None
-
-
-@dataclass(frozen=True, slots=True)
-class FileOptions:
-    """What the user says about a file, and what the check needs of it."""
-
-    bytes_max: int
-    topic: str | None = None
-    partition: int | None = None
-    group: str | None = None
-    is_sent: bool = False
-    """Whether the records of an export are acknowledgements."""
-    id: str | None = None
-    is_partial: bool = True
-    with_keys: bool = False
-    strips_line_ends: bool = False
-    """Whether payloads are compared without the line ends at their end, because some file can't show these."""
-    has_same_isolation: bool = False
-    """Whether all readers are known to have the same isolation level."""
-    has_all_rebalances: bool = False
-    """Whether the user has declared that no rebalance is missing from the file."""
-    is_canonical: bool = False
-    """Whether payloads are compared as JSON where they are, because some file has them as JSON and not as text."""
 
 
 @dataclass(slots=True)
@@ -115,14 +94,6 @@ class Span(NamedTuple):
     messages: int
     first_offset: int
     last_offset: int
-
-
-def canonical(value: Json) -> Json:
-    """A text that is a JSON object or array, rewritten without spaces and with sorted fields. Other values stay."""
-    if isinstance(value, str) and value.lstrip().startswith(("{", "[")):
-        with suppress(msgspec.DecodeError, RecursionError, UnicodeError):
-            return text_of(msgspec.json.decode(value))
-    return value
 
 
 class _ValueBlock(NamedTuple):

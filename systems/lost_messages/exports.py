@@ -22,11 +22,11 @@ from logproof.checkers.history.accounting.ledger_builder import RecordColumns
 from logproof.checkers.history.formats.json_objects import first_objects
 from logproof.checkers.history.formats.outcome_fields import meaning_of, outcome_in
 from logproof.checkers.history.formats.skipped_lines import unread_field
-from logproof.checkers.history.tool_output.export_columns import Integers, find_columns, parse_headers, plain_name
-from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects, exact
-from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
 from logproof.checkers.host.files.csv_table import TITLE_LINES_MAX, Header, find_header, read_rows, text_lines
 from logproof.checkers.host.files.json_input import shorten_value
+from logproof.systems.lost_messages.export_columns import Integers, find_columns, parse_headers, plain_name
+from logproof.systems.lost_messages.json_records import decode_blocks, decode_objects, exact
+from logproof.systems.lost_messages.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
 
 END = re.compile(rb"% Reached end of topic ([\w.-]+) \[([0-9]{1,9})\] at offset ([0-9]{1,18})\b")
 FIELDS_OF_KCAT = "tstype", "ts", "broker"

@@ -6,8 +6,8 @@ Source: Apache Kafka's GetOffsetShell.
 import re
 from collections.abc import Iterable
 
-from logproof.checkers.history.tool_output.tool_file import ToolFile
 from logproof.checkers.host.files.decompress import numbered_lines
+from logproof.systems.lost_messages.tool_file import ToolFile
 
 LINE = re.compile(
     r"^[ \t]*(?![0-9T-]+:)([\w.-]+)(?::| \[)([0-9]{1,9})(?::|\] offset )([0-9]{1,18})[ \t\r]*$", re.MULTILINE

@@ -9,8 +9,8 @@ import msgspec
 
 from logproof.checkers.history.events.history import NONE, Json
 from logproof.checkers.history.formats.field_values import without_fraction
-from logproof.checkers.history.tool_output.tool_file import ToolFile
 from logproof.checkers.host.files.json_input import shorten_value
+from logproof.systems.lost_messages.tool_file import ToolFile
 
 COLUMNS: Mapping[str, tuple[str, ...]] = {
     "topic": ("topic", "topicname"),

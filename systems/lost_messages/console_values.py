@@ -11,13 +11,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from logproof.checkers.history.accounting.ledger import Marks, Records, Status, digest, records_of
+from logproof.checkers.history.accounting.ledger import Marks, Records, Status, canonical, digest, records_of
 from logproof.checkers.history.events.history import NIL
 from logproof.checkers.history.formats.skipped_lines import is_chatter
-from logproof.checkers.history.tool_output.console_consumer import END_OF_RUN
-from logproof.checkers.history.tool_output.tool_file import ToolFile, canonical
 from logproof.checkers.host.files.decompress import numbered_lines
 from logproof.checkers.results.scope import NotExamined
+from logproof.systems.lost_messages.console_consumer import END_OF_RUN
+from logproof.systems.lost_messages.tool_file import ToolFile
 
 NUMBER = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 SAMPLE_LINES = 20

@@ -34,10 +34,13 @@ from logproof.checkers.history.events.builder import int_column
 from logproof.checkers.history.events.grouping import Ints
 from logproof.checkers.history.events.history import NIL, NONE, Json
 from logproof.checkers.history.formats.json_objects import first_objects
-from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects
-from logproof.checkers.history.tool_output.member_history import MemberHistory
-from logproof.checkers.history.tool_output.rising_numbers import RisingNumbers
-from logproof.checkers.history.tool_output.tool_file import (
+from logproof.checkers.host.files.json_input import MAX_INTEGER
+from logproof.checkers.results.quantity import quantity
+from logproof.checkers.results.scope import NotExamined
+from logproof.systems.lost_messages.json_records import decode_blocks, decode_objects
+from logproof.systems.lost_messages.member_history import MemberHistory
+from logproof.systems.lost_messages.rising_numbers import RisingNumbers
+from logproof.systems.lost_messages.tool_file import (
     BATCH_ROWS,
     NOT_PRINTED,
     PARTITION_MAX,
@@ -45,9 +48,6 @@ from logproof.checkers.history.tool_output.tool_file import (
     Span,
     ToolFile,
 )
-from logproof.checkers.host.files.json_input import MAX_INTEGER
-from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.scope import NotExamined
 
 SUCCESS = "producer_send_success"
 RECORD = "record_data"

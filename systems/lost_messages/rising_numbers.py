@@ -14,8 +14,8 @@ from numpy.typing import NDArray
 
 from logproof.checkers.history.accounting.ledger import Records
 from logproof.checkers.history.events.builder import int_column
-from logproof.checkers.history.tool_output.tool_file import ToolFile
 from logproof.checkers.results.scope import NotExamined
+from logproof.systems.lost_messages.tool_file import ToolFile
 
 DECODER = msgspec.json.Decoder(list[int])
 

@@ -27,11 +27,11 @@ from logproof.checkers.history.accounting.ledger_builder import DumpGap
 from logproof.checkers.history.events.history import NONE
 from logproof.checkers.history.logs.batch_order import leader_epoch_goes_back
 from logproof.checkers.history.logs.open_transactions import OpenTransaction
-from logproof.checkers.history.tool_output.json_records import exact
-from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, Span, ToolFile
 from logproof.checkers.host.files.decompress import numbered_lines
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
+from logproof.systems.lost_messages.json_records import exact
+from logproof.systems.lost_messages.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, Span, ToolFile
 
 BEGINNING = re.compile(
     r"^[ \t]*(?:Dumping .*\.log\s*$|baseOffset: [0-9]+ lastOffset: |\| offset: [0-9]+ "

@@ -9,9 +9,9 @@ import numpy as np
 
 from logproof.checkers.history.events.grouping import Ints
 from logproof.checkers.history.formats.json_objects import JsonObjects
-from logproof.checkers.history.tool_output.tool_file import NOT_PRINTED, ToolFile
 from logproof.checkers.host.files.decompress import counted_lines
 from logproof.checkers.host.files.json_input import shorten_value
+from logproof.systems.lost_messages.tool_file import NOT_PRINTED, ToolFile
 
 ERRORS = (msgspec.DecodeError, UnicodeDecodeError, RecursionError)
 REPLACEMENT = "\ufffd"

@@ -16,15 +16,16 @@ from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import Any, NamedTuple
 
+from logproof.checkers.history.accounting.ledger import canonical
 from logproof.checkers.history.events.history import NONE
 from logproof.checkers.history.formats.skipped_lines import FAULT, is_chatter
-from logproof.checkers.history.tool_output.export_columns import parse_headers
-from logproof.checkers.history.tool_output.json_records import exact
-from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile, canonical
 from logproof.checkers.host.files.decompress import numbered_lines
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
+from logproof.systems.lost_messages.export_columns import parse_headers
+from logproof.systems.lost_messages.json_records import exact
+from logproof.systems.lost_messages.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
 
 TIME = r"(?:(?:CreateTime|LogAppendTime):-?[0-9]+|NO_TIMESTAMP)"
 BEGINNING = re.compile(rf"^[ \t]*(?:{TIME}|(?:Partition|Offset):[0-9]+)", re.MULTILINE)

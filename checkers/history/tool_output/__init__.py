@@ -1,1 +1,0 @@
-"""Reads what Kafka's tools print, and exports of topics, into a ledger."""

@@ -1,0 +1,1 @@
+from logproof.systems.crashing_disk.fixture import CrashingDisk as CrashingDisk

@@ -1,0 +1,1 @@
+from logproof.systems.serve.kafka_cluster import KafkaCluster as KafkaCluster

@@ -1,0 +1,1 @@
+from logproof.systems.nodes.fixture import Nodes as Nodes

@@ -1,0 +1,1 @@
+from logproof.systems.traces.recorded_trace import RecordedTrace as RecordedTrace
