@@ -39,7 +39,7 @@ lazy from logproof.checkers.explore.sharded.search import Found, ShardedSearch
 # ruff: noqa: PLC0415
 
 VACUOUS = "vacuous at these bounds"
-VACUITY_HINT = "if that is intended, give the Spec may_be_vacuous=({names},), or vacuous_if_zero=(({first}, BOUND),)"
+VACUITY_HINT = "if that is intended, give the Spec may_be_vacuous=({names},), or write @needs(BOUND) over {first}"
 
 
 class IdsToldApart(Exception):

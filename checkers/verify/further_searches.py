@@ -110,7 +110,7 @@ def declared_searches(instance: Instance, options: SearchOptions) -> Iterator[Fu
 
 
 def bounds_that_enable(action: str, instance: Instance, given: Collection[str]) -> dict[str, int]:
-    """The least change of the bounds with which `vacuous_if_zero` allows an action. It is empty if there is none."""
+    """The least change of the bounds that gives an action the bounds which it needs. It is empty if there is none."""
     replaced = dict(instance.variant.replaces)
     limits = [limit for one, limit in instance.spec.vacuous_if_zero if replaced.get(one, one).__name__ == action]
     names = {bound.name for limit in limits for bound in getattr(limit, "bounds", ())}.difference(given)

@@ -19,6 +19,7 @@ from logproof.specs.end_to_end.state import OFFSETS_LOG, RECORDS, State
 from logproof.specs.language import NONE, Include, action, together
 from logproof.specs.language.nodes import Action
 from logproof.specs.log import partition_log as log
+from logproof.specs.offsets.group_offsets.roles import REMOVAL
 from logproof.specs.offsets.group_offsets.state import MAX_OFFSET, committed_offset
 
 seek_in_partition = RECORDS[log.consumer_seek]
@@ -167,17 +168,13 @@ def committing_steps(group: Include) -> tuple[Action, ...]:
     send = together(group["member_send_commit"])  # a copy of the group's action, which gets another clause
     store = together(group["log_store_commit"], note_sender, append_version)
     store_from_transaction = together(group["transaction_commit"], note_outside_commit, append_version)
-    expire = together(group["coordinator_expire_offset"], append_version)
-    delete = together(group["operator_delete_offset"], append_version)
-    clean_deleted_topic = together(group["coordinator_clean_deleted_topic"], append_version)
+    removals = (together(group[removal], append_version) for removal in REMOVAL.among(group.spec.actions))
     acknowledge = together(group["coordinator_acknowledge"], await_version)
     return (
         upholds("END-1.processed")(send),
         upholds("END-1.processed", "END-1.once")(store),
         store_from_transaction,
-        expire,
-        delete,
-        clean_deleted_topic,
+        *removals,
         acknowledge,
     )
 

@@ -13,7 +13,7 @@ from typing import Final
 from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.end_to_end import state
 from logproof.specs.end_to_end.state import Reader, State
-from logproof.specs.language import NONE, Bool, Expect, Int, ablation, action, bound
+from logproof.specs.language import NONE, Bool, Expect, Int, ablation, action, bound, needs
 from logproof.specs.offsets.group_offsets.state import MAX_FAULTS, MAX_OFFSET, MEMBER, OFFSET, READING
 
 RESETS = bound(
@@ -39,6 +39,7 @@ CAUSE = Int(0, 3, names=("NO_OFFSET", "BEFORE_LOG_START", "UNKNOWN_TO_LEADER", "
 
 
 @upholds("END-1")
+@needs(RESETS)
 @action(start=OFFSET)
 def leader_move_log_start(s: State, start: int) -> bool:
     """Retention or DeleteRecords removes committed records from the start of a leader's log."""
@@ -49,6 +50,7 @@ def leader_move_log_start(s: State, start: int) -> bool:
 
 
 @upholds("END-1.processed")
+@needs(RESETS * MAX_FAULTS)
 @action(offset=Int(0, MAX_OFFSET - 1), is_replaced=Bool())
 def leader_refuse_position(s: State, offset: int, is_replaced: bool) -> bool:
     """The log of a broker that acts as the leader ends before a position, or lacks its epoch. That is a fault.
@@ -75,6 +77,7 @@ def can_fetch(s: State, member: int) -> bool:
 
 
 @upholds("END-1")
+@needs(RESETS)
 @action(member=MEMBER)
 def leader_name_preferred_replica(s: State, member: int) -> bool:
     """The leader answers a fetch with a follower in the member's rack, from which the member reads from now on."""
@@ -85,6 +88,7 @@ def leader_name_preferred_replica(s: State, member: int) -> bool:
 
 
 @upholds("END-1")
+@needs(RESETS)
 @action(member=MEMBER)
 def member_forget_preferred_replica(s: State, member: int) -> bool:
     """The preference expires after metadata.max.age.ms, whatever the member has in its buffer."""
@@ -95,6 +99,7 @@ def member_forget_preferred_replica(s: State, member: int) -> bool:
 
 
 @upholds("END-1.processed")
+@needs(RESETS)
 @action(member=MEMBER)
 def broker_answer_out_of_range(s: State, member: int) -> bool:
     """The broker that a member reads from lacks the fetched offset. Its error goes into the member's buffer.
@@ -132,6 +137,7 @@ def remove_error(reader: Reader) -> None:
 
 
 @upholds("END-1")
+@needs(RESETS)
 @action(member=MEMBER)
 def member_discard_error(s: State, member: int) -> bool:
     """A member drops the error in its buffer, keeps its position, and sends its next fetch to the leader."""
@@ -150,6 +156,7 @@ STEPS_OF_FETCHES = (
 
 
 @upholds("END-1")
+@needs(RESETS)
 @action(member=MEMBER, is_latest=Bool())
 def member_set_reset_policy(s: State, member: int, is_latest: bool) -> bool:
     """A member that has no position is configured with auto.offset.reset=latest, or with earliest."""
@@ -175,6 +182,7 @@ def note_beginning(s: State, member: int, offset: int) -> None:
         s.readers[member].has_no_offset = offset == NONE
 
 
+@needs(RESETS)
 @action(member=MEMBER, end=OFFSET, cause=CAUSE)
 def follow_reset(s: State, member: int, end: int, cause: int) -> bool:  # noqa: PLR0911 - a guard for each cause
     """A member goes on at a later offset, after it has processed all that it had received before."""

@@ -60,6 +60,8 @@ containers, `all`, `any`, `sum`, `min` and `max`, `assert`, and calls of other s
   `discard(s.votes, vote)`, `copy_of(vote, term=0)`. `@action(vote=ElementOf(State.votes))` takes any of them.
 - A property that is declared with `for_each(p=PROCESS)` takes `p` after the state and must hold for each process.
 - `OneOf` holds a member of an `IntEnum`, which is printed by its name. An `Int` can give names to its values, too.
+- An action may declare the bounds that it `needs`, and its node with `step_of`. A field declares its node with
+  `.state_of(...)` or `.message_of(...)`.
 - A spec can include others: `compose(Include(log.SPEC, under="log"), ..., actions=(together(a, b),))`.
 
 Source: TLA+ (Lamport, Specifying Systems) for the semantics of actions, fairness and stuttering; stateright for
@@ -132,6 +134,7 @@ from logproof.specs.language.spec import (
     enabled,
     for_each,
 )
+from logproof.specs.language.traits import Role, needs, not_local, step_of
 
 __all__ = [
     "NONE",
@@ -164,6 +167,7 @@ __all__ = [
     "Predicate",
     "Record",
     "Refinement",
+    "Role",
     "Seq",
     "SeqOf",
     "SetOf",
@@ -189,7 +193,10 @@ __all__ = [
     "is_full",
     "is_subset",
     "members_of",
+    "needs",
+    "not_local",
     "remove",
+    "step_of",
     "take",
     "together",
     "truncate",

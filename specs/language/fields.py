@@ -8,6 +8,8 @@ from __future__ import annotations
 import annotationlib
 import sys
 from collections.abc import Callable, Iterator, Mapping
+from copy import copy
+from dataclasses import dataclass, replace
 from enum import IntEnum
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol, Self, TypeVar, cast, overload
 
@@ -16,6 +18,9 @@ from logproof.specs.language.indexes import counts_from_end
 
 NONE: Final = -1
 """The value of a `Maybe` field without a value. It is printed as "none"."""
+
+SELF: Final = "[self]"
+"""After the name of a node or of an array, this means only the element of the node that acts."""
 
 V = TypeVar("V", default=int)
 T = TypeVar("T")
@@ -30,10 +35,72 @@ class OutOfRange(Finding):
     """A field or an index is outside its declared range."""
 
 
+@dataclass(frozen=True, slots=True)
+class Placement:
+    """Which nodes may use a field, and whether an implementation has it. See the methods of `FieldType`."""
+
+    owners: tuple[str, ...] = ()
+    correspondents: tuple[str, ...] = ()
+    readers: tuple[str, ...] = ()
+    is_history: bool = False
+    is_counter: bool = False
+    is_spec_only: bool = False
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        return *self.owners, *self.correspondents, *self.readers
+
+    @property
+    def is_given(self) -> bool:
+        """Whether it says who may use the field."""
+        return bool(self.nodes) or self.is_history or self.is_counter
+
+
 class FieldType[T]:
-    """A declared field. On a plain Python record, it is an attribute that reads and writes the value."""
+    """A declared field. On a plain Python record, it is an attribute that reads and writes the value.
+
+    The methods say where the field is, as in `log = Array(Entry, SIZE).state_of("leader")`. That includes each field
+    inside it which says nothing else. On an array with one element for each node, a name may end in "[self]".
+    """
 
     name: str
+    placement = Placement()
+
+    def state_of(self, node: str) -> Self:
+        """Only this node writes the field."""
+        return self._placed(owners=(node,))
+
+    def message_of(self, node: str, *others: str) -> Self:
+        """These nodes send or receive what the field has."""
+        return self._placed(correspondents=(node, *others))
+
+    def read_by(self, node: str, *others: str) -> Self:
+        """These nodes know the field at once, and don't write it."""
+        return self._placed(readers=(node, *others))
+
+    def history(self) -> Self:
+        """Only properties need the field, so only the spec keeps it. Any action may write it."""
+        return self._placed(is_history=True, is_spec_only=True)
+
+    def counter(self) -> Self:
+        """The field only bounds a search, so only the spec keeps it. Any action may use it."""
+        return self._placed(is_counter=True, is_spec_only=True)
+
+    def fresh_ids(self) -> Self:
+        """The field gives fresh ids. Any action may use it, and an implementation reports it."""
+        return self._placed(is_counter=True)
+
+    def spec_only(self) -> Self:
+        """An implementation does not report the field. The spec keeps it by itself."""
+        return self._placed(is_spec_only=True)
+
+    def _placed(self, **changes: Any) -> Self:
+        placed = copy(self)
+        placed.placement = replace(self.placement, **changes)
+        for node in placed.placement.nodes:
+            if not isinstance(node, str):
+                raise SpecError(f'a field names the node {node!r}: give the name as a string, as in state_of("leader")')
+        return placed
 
     def __set_name__(self, owner: type, name: str) -> None:
         self.name = name
@@ -235,11 +302,11 @@ class Record(StatePart):
         cls.fields = {name: declared for base in bases for name, declared in base.fields.items()}
         for name, value in list(vars(cls).items()):
             if isinstance(value, FieldType):
-                copy = object.__new__(type(value))
-                copy.__dict__.update(value.__dict__)
-                copy.name = name
-                setattr(cls, name, copy)
-                cls.fields[name] = copy
+                own = object.__new__(type(value))
+                own.__dict__.update(value.__dict__)
+                own.name = name
+                setattr(cls, name, own)
+                cls.fields[name] = own
 
     def __init__(self, struct: RecordShape | None = None, **fields: Any) -> None:
         """The instance of a spec supplies `struct`, since the defaults of fields depend on the bounds."""

@@ -5,6 +5,8 @@ Source: the conjunction of actions in TLA+. Here they run one after the other, a
 
 import inspect
 from collections.abc import Sequence
+from functools import reduce
+from operator import or_
 from types import FunctionType
 from typing import Any, cast
 
@@ -13,7 +15,9 @@ from logproof.specs.language.constants import SpecError
 from logproof.specs.language.fields import FieldType
 from logproof.specs.language.generated import Function, define, name_for_calls, required_parameters, returns_a_value
 from logproof.specs.language.operators import copy_of
+from logproof.specs.language.traits import traits_of
 
+NOT_OF_THE_TYPE = "name", "names", "path", "placement"
 BEFORE = "before"
 """A function whose first parameter has this name also gets the state before the whole step."""
 
@@ -63,7 +67,7 @@ def join(steps: Sequence[Function], name: str, *, is_initial: bool = False) -> F
     joint = define(name, [state, *domains], [*body, "return True"], callees)
     joint.__doc__ = " ".join(filter(None, map(inspect.getdoc, steps))) or None
     joint.__annotations__ = {"return": "bool"}
-    vars(joint).update(domains=domains, steps=tuple(steps))
+    vars(joint).update(domains=domains, steps=tuple(steps), traits=reduce(or_, map(traits_of, steps)))
     return joint
 
 
@@ -113,5 +117,5 @@ def describe(declared: object) -> str:
     """A declared type as text, in which a bound is its name."""
     if not isinstance(declared, FieldType):
         return show(declared)
-    parts = (describe(value) for name, value in vars(declared).items() if name not in ("name", "names", "path"))
+    parts = (describe(value) for name, value in vars(declared).items() if name not in NOT_OF_THE_TYPE)
     return f"{type(declared).__name__}({', '.join(parts)})"

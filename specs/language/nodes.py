@@ -10,6 +10,9 @@ can do that. Such a guard assumes what the proof should show, and the spec can t
         ),
         environment=(lose_message,),
     ))
+
+The actions and the fields may also declare all this themselves (see `traits`, and `fields.FieldType`). The spec then
+needs only `nodes=Nodes()`, and adds these declarations to it.
 """
 
 from collections.abc import Callable, Mapping
@@ -52,8 +55,8 @@ class Node:
     """
 
     name: str
-    actions: tuple[Action, ...]
-    state: tuple[str, ...]
+    actions: tuple[Action, ...] = ()
+    state: tuple[str, ...] = ()
     """What only this node writes."""
     messages: tuple[str, ...] = ()
     """What this node sends or receives."""
@@ -71,7 +74,7 @@ class Node:
 class Nodes:
     """The nodes of a spec, and all that is exempt from the rule that a node uses only its own state and messages."""
 
-    nodes: tuple[Node, ...]
+    nodes: tuple[Node, ...] = ()
     environment: tuple[Action, ...] = ()
     """The actions that no node takes, such as crashes and lost messages. They may use any field."""
     history: tuple[str, ...] = ()

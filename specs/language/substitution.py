@@ -14,6 +14,7 @@ from typing import Any, cast
 from logproof.specs.language.constants import Ablation, Bound, Expression, Operand, constant, evaluate
 from logproof.specs.language.fields import FieldType, Id, Record
 from logproof.specs.language.rebinding import is_from_python, rebind_names
+from logproof.specs.language.traits import traits_of
 
 
 class Substitution:
@@ -64,6 +65,7 @@ class Substitution:
             copied.__annotations__ = function.__annotations__
             if hasattr(function, "domains"):
                 vars(copied)["domains"] = {name: self(domain) for name, domain in function.domains.items()}
+            vars(copied)["traits"] = traits_of(function).with_bounds(self)
         return self._functions[function]
 
     def _expression(self, expression: Expression) -> Expression:

@@ -26,6 +26,7 @@ from logproof.specs.language import (
     contains,
     count,
     insert,
+    needs,
     remove,
 )
 
@@ -205,6 +206,7 @@ def leader_append(s: State, leader: int) -> bool:
     return True
 
 
+@needs(VOTER_CHANGES)
 @action(leader=VOTER, voter=VOTER)
 def leader_change_voters(s: State, leader: int, voter: int) -> bool:
     """A leader adds or removes one voter, which may be itself. The new set counts at once.
@@ -336,11 +338,13 @@ def share_a_voter(a: int, b: int) -> bool:
 # ----------------------------------------------------------------------------------------------------- what must be met
 
 
+@needs(VOTER_CHANGES)
 def voters_have_changed(s: State) -> bool:
     """A change of the voters is committed."""
     return any(s.committed.entries[offset].voter_set != 0 for offset in range(LOG_SIZE))
 
 
+@needs(VOTER_CHANGES)
 def change_is_undone(s: State) -> bool:
     """A follower of a new leader still has a change of the voters that this leader does not have."""
     return any(
@@ -363,10 +367,5 @@ SPEC = Spec(
     invariants=(log_matching, leader_completeness, majorities_share_a_voter),
     step_properties=(one_leader_per_epoch, committed_records_are_final),
     reachable=(voters_have_changed, change_is_undone),
-    vacuous_if_zero=(
-        (leader_change_voters, VOTER_CHANGES),
-        (voters_have_changed, VOTER_CHANGES),
-        (change_is_undone, VOTER_CHANGES),
-    ),
     columns="logs",
 )

@@ -32,6 +32,7 @@ from logproof.specs.language import (
     contains,
     count,
     insert,
+    needs,
     remove,
 )
 
@@ -123,6 +124,7 @@ def lower_epochs(s: State) -> None:
 # ---------------------------------------------------------------------------------------------------------- the network
 
 
+@needs(MAX_LINK_CHANGES)
 @action(voter=VOTER, other=VOTER)
 def link_change(s: State, voter: int, other: int) -> bool:
     """The link between two voters fails, or works again."""
@@ -353,6 +355,5 @@ SPEC = Spec(
         Eventually("leadership_settles", leadership_settles, SETTLES),
         Eventually("leaders_reach_a_majority", leaders_reach_a_majority, SETTLES),
     ),
-    vacuous_if_zero=((link_change, MAX_LINK_CHANGES),),
     columns="voters",
 )

@@ -10,7 +10,7 @@ out too. A request of a candidate that has replaced it counts as lost.
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, action, contains, count, insert
+from logproof.specs.language import NONE, action, contains, count, insert, needs
 from logproof.specs.quorum import ablations, logs, replication, state
 from logproof.specs.quorum.state import EPOCH, LOG_SIZE, MAX_EPOCH, OFFSET, VOTER, VOTERS, State
 from logproof.specs.quorum.voter_changes import has_uncommitted_voters
@@ -126,6 +126,7 @@ def candidate_handle_vote_response(s: State, candidate: int, voter: int) -> bool
 
 
 @upholds("QUO-3")
+@needs(state.PRE_VOTES)
 @action(voter=VOTER)
 def prospective_lose_pre_vote(s: State, voter: int) -> bool:
     """A prospective voter has had no majority in time, or a majority has refused. It returns to its leader, if any.
@@ -178,6 +179,7 @@ def voter_learn_leader(s: State, voter: int, epoch: int) -> bool:
 
 
 @upholds("QUO-1")
+@needs(state.PRE_VOTES)
 @action(voter=VOTER)
 def observer_miss_leader(s: State, voter: int) -> bool:
     """An observer has heard nothing from its leader for too long. It follows on, but no longer refuses pre-votes.
@@ -249,6 +251,7 @@ def voter_restart(s: State, voter: int, kept: int) -> bool:
 
 
 @upholds("QUO-1", snapshot="QUO-5", entries="QUO-2", high_watermark="QUO-2")
+@needs(state.PRE_VOTES)
 @action(voter=VOTER, kept=OFFSET)
 def voter_restart_unattached(s: State, voter: int, kept: int) -> bool:
     """A voter that has not led its epoch restarts with only its epoch and its vote, as in the Raft paper.
@@ -273,6 +276,7 @@ def reopen_log(s: State, voter: int, kept: int) -> None:
 
 
 @upholds("QUO-1")
+@needs(state.MAX_LOST_DISKS)
 @action(voter=VOTER)
 def voter_lose_disk(s: State, voter: int) -> bool:
     """A voter restarts with an empty disk. Its directory id is a new one, so it no longer counts as a voter.

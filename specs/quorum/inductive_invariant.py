@@ -188,6 +188,6 @@ SPEC = replace(
         for flag in atomic_steps.SPEC.ablations
         if flag.name not in ("voters_changed_before_commit", "overlapping_voter_changes")
     ),
-    vacuous_if_zero=(),
+    vacuous_if_zero=(),  # not those of the actions that are left out
     defaults={"voters": 3, "log_size": 3},
 )

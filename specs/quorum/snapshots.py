@@ -6,12 +6,13 @@ Left out: a follower fetches a snapshot in several requests. Here the response t
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import action
+from logproof.specs.language import action, needs
 from logproof.specs.quorum import ablations, logs
 from logproof.specs.quorum.state import OFFSET, SNAPSHOTS, VOTER, Fetch, Snapshot, State, Voter
 
 
 @upholds("QUO-5")
+@needs(SNAPSHOTS)
 @action(voter=VOTER, size=OFFSET)
 def voter_take_snapshot(s: State, voter: int, size: int) -> bool:
     """A voter saves the state that some committed records lead to, and deletes these records.

@@ -10,7 +10,7 @@ Left out: a new voter must have caught up, which matters only for availability; 
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import action, contains, insert, remove
+from logproof.specs.language import action, contains, insert, needs, remove
 from logproof.specs.quorum import ablations, replication, state
 from logproof.specs.quorum.state import LOG_SIZE, VOTER, VOTER_CHANGES, State, Voter
 
@@ -33,6 +33,7 @@ def has_uncommitted_voters(node: Voter) -> bool:
 
 
 @upholds("QUO-4")
+@needs(VOTER_CHANGES)
 @action(leader=VOTER, voter=VOTER)
 def leader_add_voter(s: State, leader: int, voter: int) -> bool:
     """A leader adds an observer to the voters."""
@@ -44,6 +45,7 @@ def leader_add_voter(s: State, leader: int, voter: int) -> bool:
 
 
 @upholds("QUO-4")
+@needs(VOTER_CHANGES)
 @action(leader=VOTER, voter=VOTER)
 def leader_remove_voter(s: State, leader: int, voter: int) -> bool:
     """A leader removes a voter. It may be the leader itself, which then leads on, but does not count."""

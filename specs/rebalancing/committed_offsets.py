@@ -10,7 +10,7 @@ that members have sent before are late from then on. Two rules keep the commits 
 Source: CoordinatorRuntime of Apache Kafka, which holds a response back until the high watermark has passed its records.
 """
 
-from collections.abc import Callable
+from dataclasses import replace
 
 from logproof.specs.language import (
     NONE,
@@ -33,8 +33,10 @@ READING = bound(
     "reading", 1, low=0, high=1, doc="1: the owners of one partition read it and commit; 0 makes a search smaller"
 )
 
+OF_READERS = tuple((part, READING) for part in (*protocol.SPEC.actions, *protocol.SPEC.reachable))
+"""With reading=0, a search leaves the offsets out, so nothing has to happen there."""
 OFFSETS = Include(
-    protocol.SPEC,
+    replace(protocol.SPEC, vacuous_if_zero=OF_READERS),
     without=(
         members.member_take,  # `take_position`, when the group gives the partition to the member
         members.member_drop,  # `drop_position`, when the member no longer owns it
@@ -60,7 +62,7 @@ class Handover(Record):
 class State(offsets.State):
     """The states of both main specs of groups are derived from this one."""
 
-    handover = Nested(Handover)
+    handover = Nested(Handover).history()
 
 
 def hand_to(s: State, recipients: int) -> None:
@@ -169,17 +171,3 @@ FAIRNESS = (
     Fairness((members.member_begin, members.member_receive, members.member_process, log_store_commit), each=True),
 )
 """Commits are stored, and an owner gets its offset, polls, and processes what it has received."""
-VACUOUS_IF_ZERO: tuple[tuple[Callable[..., bool], int], ...] = (
-    (members.member_begin, READING),
-    (members.member_begin_at_outdated_answer, READING),
-    (members.member_receive, READING),
-    (members.member_process, READING),
-    (members.member_reset_position, READING),
-    (members.member_hand_over, READING),
-    (coordinator.coordinator_refuse_commit, READING),
-    (log_store_commit, READING),
-    (coordinator.coordinator_acknowledge, READING),
-    (coordinator.coordinator_answer_fetch, READING),
-    (properties.record_is_processed_after_its_commit, READING),
-)
-"""What a search of a group can't reach in the offsets of its partition if a bound is 0."""

@@ -56,29 +56,22 @@ class State(Record):
     """The leaders, and then what only the spec has: the group's state, and what members have done."""
 
     leaders = Array(Leader, REPLICA)
-    version = NUMBER
-    leader_epoch = Maybe(NUMBER)
+    version = NUMBER.spec_only()
+    leader_epoch = Maybe(NUMBER).spec_only()
     """The newest leader epoch that has read the group's state."""
-    first_offset = Maybe(OFFSET)
+    first_offset = Maybe(OFFSET).spec_only()
     """The start offset with which the group began."""
-    start_offset = Maybe(OFFSET)
-    done_in = Array(NUMBER, OFFSETS)
+    start_offset = Maybe(OFFSET).spec_only()
+    done_in = Array(NUMBER, OFFSETS).spec_only()
     """The version since which the group is done with each record, or 0."""
-    begun_in = Array(NUMBER, REPLICA)
+    begun_in = Array(NUMBER, REPLICA).spec_only()
     """The version when each leader asked for the state."""
-    proposed = Array(Bool(), OFFSETS + 1)
+    proposed = Array(Bool(), OFFSETS + 1).spec_only()
     """The offsets at which a leader would have let a new group start."""
-    is_accepted = Array(Bool(), OFFSETS)
-    named = Array(NAME, OFFSETS)
-    end = OFFSET
+    is_accepted = Array(Bool(), OFFSETS).spec_only()
+    named = Array(NAME, OFFSETS).spec_only()
+    end = OFFSET.spec_only()
     """Nothing has happened to the records from here on."""
-
-
-HISTORY: Final = (
-    "version", "leader_epoch", "first_offset", "start_offset", "done_in", "begun_in", "proposed", "is_accepted",
-    "named", "end",
-)  # fmt: skip
-"""The fields of `State` that only the spec has."""
 
 
 @upholds("GRP-6")

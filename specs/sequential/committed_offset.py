@@ -6,7 +6,7 @@ Source: Apache Kafka's GroupCoordinator, ILLEGAL_GENERATION; KIP-848 calls the g
 Left out: expiry; that a rebalance fences a generation before the next one commits.
 """
 
-from logproof.specs.language import NONE, Int, Maybe, Record, Spec, action, bound
+from logproof.specs.language import NONE, Int, Maybe, Record, Spec, action, bound, needs
 
 OFFSETS = bound("offsets", 3, low=1, high=1 << 31, doc="offsets that can be committed")
 GENERATIONS = bound("generations", 2, low=1, high=1 << 31, doc="generations of the group")
@@ -43,6 +43,7 @@ def fetch(s: State, offset: int) -> bool:
     return s.committed == offset
 
 
+@needs(GENERATIONS - 1)
 def was_fenced(s: State) -> bool:
     """A generation after the first one has committed."""
     return s.generation > 0
@@ -55,5 +56,4 @@ SPEC = Spec(
     initial=initial,
     actions=(commit, fetch),
     reachable=(was_fenced,),
-    vacuous_if_zero=((was_fenced, GENERATIONS - 1),),
 )

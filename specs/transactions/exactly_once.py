@@ -35,6 +35,7 @@ from logproof.specs.language import (
     bound,
     contains,
     insert,
+    needs,
 )
 from logproof.specs.transactions import processed_once
 
@@ -245,6 +246,7 @@ def recover(s: State, member: int) -> bool:
     return True
 
 
+@needs(MAX_FAULTS)
 @action(member=MEMBER)
 def abort(s: State, member: int) -> bool:
     """The application aborts, or restarts and so aborts, and goes back to the committed offset."""
@@ -367,6 +369,5 @@ SPEC = Spec(
         ),
     ),
     refines=(Refinement(processed_once.SPEC, decided, {"inputs": INPUTS}),),
-    vacuous_if_zero=((abort, MAX_FAULTS),),
     columns="members",
 )

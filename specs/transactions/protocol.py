@@ -33,6 +33,7 @@ from logproof.specs.language import (
     add,
     contains,
     insert,
+    needs,
     remove,
     truncate,
 )
@@ -110,6 +111,7 @@ def time_out(s: State) -> bool:
     return True
 
 
+@needs(state.MAX_COORDINATOR_EPOCH)
 @action()
 def fail_over(s: State) -> bool:
     """Another broker takes over with all that is in the log. The former coordinator does not know of it yet."""
@@ -336,6 +338,7 @@ def elect_leader(s: State, partition: int) -> bool:
     return True
 
 
+@needs(state.MAX_EXPIRATIONS)
 @action(partition=PARTITION)
 def expire_producer(s: State, partition: int) -> bool:
     """A partition forgets a producer without an open transaction, producer.id.expiration.ms after its last entry.
@@ -396,5 +399,4 @@ SPEC = Spec(
     reachable=(properties.all_are_committed, properties.aborted_record_is_hidden),
     liveness=(STABLE_OFFSET_MOVES,),
     variants=ablations.VARIANTS,
-    vacuous_if_zero=((fail_over, state.MAX_COORDINATOR_EPOCH), (expire_producer, state.MAX_EXPIRATIONS)),
 )

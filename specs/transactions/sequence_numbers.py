@@ -26,6 +26,7 @@ from logproof.specs.language import (
     append,
     bound,
     is_full,
+    needs,
     take,
 )
 
@@ -181,6 +182,7 @@ def answer(s: State, partition: int) -> bool:
     return True
 
 
+@needs(MAX_FAULTS)
 @action(partition=PARTITION)
 def fail_batch(s: State, partition: int) -> bool:
     """The oldest batch is refused for good, for example as too large."""
@@ -194,6 +196,7 @@ def fail_batch(s: State, partition: int) -> bool:
     return True
 
 
+@needs(MAX_FAULTS)
 @action(partition=PARTITION)
 def expire_producer(s: State, partition: int) -> bool:
     """A partition forgets the producer after producer.id.expiration.ms, which is far above delivery.timeout.ms."""
@@ -247,6 +250,5 @@ SPEC = Spec(
     actions=(send, handle_produce, answer, fail_batch, expire_producer),
     invariants=(written_once_and_in_order, oldest_batch_is_accepted),
     reachable=(all_is_answered,),
-    vacuous_if_zero=((fail_batch, MAX_FAULTS), (expire_producer, MAX_FAULTS)),
     columns="partitions",
 )

@@ -31,6 +31,7 @@ from logproof.specs.language import (
     bound,
     contains,
     insert,
+    needs,
     remove,
 )
 
@@ -165,6 +166,7 @@ def expand_isr(s: State, follower: int) -> bool:
     return True
 
 
+@needs(ELECTIONS)
 @action(replica=REPLICA)
 def elect(s: State, replica: int) -> bool:
     """Another member of the ISR becomes the leader."""
@@ -176,6 +178,7 @@ def elect(s: State, replica: int) -> bool:
     return True
 
 
+@needs(RESTARTS)
 @action()
 def restart(s: State) -> bool:
     """The leader's broker is killed, and starts again while the metadata still names it as the leader."""
@@ -186,6 +189,7 @@ def restart(s: State) -> bool:
     return True
 
 
+@needs(REASSIGNMENTS)
 @action(removed=REPLICA)
 def reassign(s: State, removed: int) -> bool:
     """A reassignment removes a follower, which gives the same leader a new leader epoch."""
@@ -197,6 +201,7 @@ def reassign(s: State, removed: int) -> bool:
     return True
 
 
+@needs((ELECTIONS + RESTARTS) + REASSIGNMENTS)
 @action()
 def load(s: State) -> bool:
     """The coordinator has read the log to its end."""
@@ -303,11 +308,5 @@ SPEC = Spec(
     invariants=(partitions_agree, committed_transaction_is_visible, aborted_transaction_is_invisible),
     auxiliary_invariants=(confirmed_followers_have_the_decision, isr_has_the_outcome, markers_are_of_the_outcome),
     reachable=(all_partitions_commit,),
-    vacuous_if_zero=(
-        (elect, ELECTIONS),
-        (restart, RESTARTS),
-        (reassign, REASSIGNMENTS),
-        (load, ELECTIONS + RESTARTS + REASSIGNMENTS),
-    ),
     columns="replicas",
 )

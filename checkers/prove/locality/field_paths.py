@@ -5,8 +5,8 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.prove.translation.shapes import ArrayShape, Path, RecordShape, Shape
 from logproof.specs.language import SpecError
+from logproof.specs.language.fields import SELF
 
-SELF: Final = "[self]"
 STEP: Final = re.compile(rf"(\w+)({re.escape(SELF)})?")
 
 

@@ -8,10 +8,11 @@ isolation.level=read_committed, so they wait for its marker, and get the input j
 from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.end_to_end.transactions import ablations
 from logproof.specs.end_to_end.transactions.state import INPUT, INPUT_TRANSACTIONS, State
-from logproof.specs.language import NONE, Bool, action
+from logproof.specs.language import NONE, Bool, action, needs
 from logproof.specs.transactions.atomicity import ABORTED, COMMITTED, OPEN
 
 
+@needs(INPUT_TRANSACTIONS)
 def begin_input(s: State, offset: int, is_optional: bool) -> bool:
     """The record that the log has just stored is in a transaction."""
     if not INPUT_TRANSACTIONS or not is_optional:
@@ -21,6 +22,7 @@ def begin_input(s: State, offset: int, is_optional: bool) -> bool:
 
 
 @upholds("TXN-4.all", "TXN-4.once")
+@needs(INPUT_TRANSACTIONS)
 @action(offset=INPUT, commits=Bool())
 def log_store_input_marker(s: State, offset: int, commits: bool) -> bool:
     """The transaction of an input ends in the input's partition."""

@@ -7,7 +7,7 @@ guards of `steps` prevent that.
 from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.end_to_end.transactions import ablations
 from logproof.specs.end_to_end.transactions.state import MAX_OUTPUTS, SLOW_OUTPUTS, Output, State
-from logproof.specs.language import NONE, Bool, action
+from logproof.specs.language import NONE, Bool, action, needs
 from logproof.specs.offsets.group_offsets.state import COMMIT, OFFSET
 from logproof.specs.transactions import atomicity
 
@@ -59,6 +59,7 @@ def place_of(s: State, commit: int, offset: int, is_stored: bool) -> int:
 
 
 @upholds("TXN-4.once", "TXN-4.all")
+@needs(SLOW_OUTPUTS)
 @action(commit=COMMIT, offset=OFFSET)
 def log_store_output(s: State, commit: int, offset: int) -> bool:
     """The high watermark of a partition passes an output. The spec does not need the outputs in any order."""

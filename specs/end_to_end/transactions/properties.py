@@ -3,8 +3,8 @@
 from logproof.specs.end_to_end import properties as end_to_end
 from logproof.specs.end_to_end.transactions import inputs, state
 from logproof.specs.end_to_end.transactions.state import MAX_OUTPUTS, State, has_output, is_due
-from logproof.specs.language import NONE
-from logproof.specs.offsets.group_offsets.state import MAX_OFFSET
+from logproof.specs.language import NONE, needs
+from logproof.specs.offsets.group_offsets.state import MAX_FAULTS, MAX_OFFSET
 from logproof.specs.transactions.atomicity import ABORTED, COMMITTED
 
 
@@ -60,12 +60,14 @@ def committed_inputs_have_an_output(s: State) -> bool:
     )
 
 
+@needs(MAX_FAULTS)
 def input_is_committed_after_an_abort(s: State) -> bool:
     """An input has got its output in a second transaction, after the marker of the first one has dropped its offset."""
     first = s.transactions[0]
     return first.outcome == ABORTED and first.has_marker and s.outputs[0] == 1
 
 
+@needs(state.INPUT_TRANSACTIONS)
 def input_of_a_transaction_has_an_output(s: State) -> bool:
     """Consumers can get the output for an input that was written in a transaction."""
     return s.input_outcomes[0] == COMMITTED and s.outputs[0] == 1

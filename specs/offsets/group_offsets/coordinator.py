@@ -14,8 +14,9 @@ Source: OffsetMetadataManager and CoordinatorRuntime of Apache Kafka.
 from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Maybe, action
+from logproof.specs.language import NONE, Maybe, action, needs, not_local, step_of
 from logproof.specs.offsets.group_offsets import ablations, state
+from logproof.specs.offsets.group_offsets.roles import BOOKKEEPING, FROM_OUTSIDE, OUTDATED_ANSWER
 from logproof.specs.offsets.group_offsets.state import (
     COMMIT,
     MAX_COMMITS,
@@ -31,6 +32,9 @@ from logproof.specs.offsets.group_offsets.state import (
 
 
 @upholds("OFF-1.last")
+@step_of("environment")
+@needs(state.MAX_FAULTS)
+@FROM_OUTSIDE
 @action(offset=Maybe(OFFSET), metadata=METADATA)
 def client_send_commit(s: State, offset: int, metadata: int) -> bool:
     """A client that is no member commits any offset, as kafka-consumer-groups.sh does.
@@ -51,6 +55,8 @@ def client_send_commit(s: State, offset: int, metadata: int) -> bool:
 
 
 @upholds("OFF-1.last")
+@step_of("coordinator")
+@needs(state.MAX_FAULTS)
 @action(offset=Maybe(OFFSET), metadata=METADATA)
 def transaction_commit(s: State, offset: int, metadata: int) -> bool:
     """The commit marker of a transaction arrives, and the offset of its TxnOffsetCommit becomes the committed offset.
@@ -67,6 +73,7 @@ def transaction_commit(s: State, offset: int, metadata: int) -> bool:
 
 
 @upholds("OFF-1.last")
+@step_of("coordinator")
 @action(commit=COMMIT, offset=Maybe(OFFSET), metadata=METADATA)
 def coordinator_write_commit(s: State, commit: int, offset: int, metadata: int) -> bool:
     """A coordinator appends a commit to its log. Whose commits it accepts is up to the protocol of the group."""
@@ -78,6 +85,8 @@ def coordinator_write_commit(s: State, commit: int, offset: int, metadata: int) 
 
 
 @upholds("OFF-1.last")
+@step_of("coordinator")
+@BOOKKEEPING
 @action(commit=COMMIT)
 def coordinator_refuse_commit(s: State, commit: int) -> bool:
     """A coordinator refuses a commit, and has written nothing of it."""
@@ -85,6 +94,7 @@ def coordinator_refuse_commit(s: State, commit: int) -> bool:
 
 
 @upholds("OFF-1.kept")
+@step_of("coordinator")
 @action(commit=COMMIT)
 def log_store_commit(s: State, commit: int) -> bool:
     """The high watermark of the coordinator's log passes a commit."""
@@ -117,6 +127,9 @@ def undoes_later_commit(o: Offsets, commit: int) -> bool:
 
 
 @upholds("OFF-1.kept")
+@step_of("coordinator")
+@not_local("the member gets the response in the same step, unless it has lost its position since")
+@BOOKKEEPING
 @action(commit=COMMIT)
 def coordinator_acknowledge(s: State, commit: int) -> bool:
     """A coordinator acknowledges a stored commit. From then on, its OffsetFetch responses include that commit.
@@ -138,6 +151,7 @@ def coordinator_acknowledge(s: State, commit: int) -> bool:
 
 
 @upholds("OFF-1.last", "OFF-1.kept")
+@step_of("coordinator")
 @action(member=Maybe(MEMBER), version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
 def coordinator_answer_fetch(s: State, member: int, version: int, offset: int, metadata: int) -> bool:
     """The coordinator responds to an OffsetFetch of a member without a position, or of another client (`member` NONE).
@@ -176,6 +190,8 @@ def send_answer(o: Offsets, member: int, version: int) -> bool:
 
 
 @upholds("OFF-1")
+@step_of("environment")
+@OUTDATED_ANSWER
 @action(version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
 def former_coordinator_answer_fetch(s: State, version: int, offset: int, metadata: int) -> bool:
     """A coordinator that was replaced, and does not know it, answers with any old version, as Apache Kafka's does."""
@@ -183,6 +199,8 @@ def former_coordinator_answer_fetch(s: State, version: int, offset: int, metadat
 
 
 @upholds("OFF-1.kept", "GRP-4")
+@step_of("coordinator")
+@needs(state.MAX_FAULTS)
 @action()
 def coordinator_load_offsets(s: State) -> bool:
     """A fail-over: the log of the new coordinator has what is stored, and lacks what is only written."""

@@ -14,8 +14,9 @@ Source: KafkaConsumer, ConsumerCoordinator and CommitRequestManager of Apache Ka
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Maybe, action
+from logproof.specs.language import NONE, Maybe, action, needs, not_local, step_of
 from logproof.specs.offsets.group_offsets import ablations, state
+from logproof.specs.offsets.group_offsets.roles import BOOKKEEPING, OUTDATED_ANSWER
 from logproof.specs.offsets.group_offsets.state import (
     MAX_COMMITS,
     MAX_FAULTS,
@@ -31,6 +32,7 @@ from logproof.specs.offsets.group_offsets.state import (
 
 
 @upholds("OFF-2.next")
+@step_of("member")
 @action(member=MEMBER)
 def member_take(s: State, member: int) -> bool:
     """A member takes the partition. It has no position yet."""
@@ -55,6 +57,7 @@ def move(position: Position, offset: int) -> None:
 
 
 @upholds("OFF-2.next", "OFF-2.all", "OFF-2.once")
+@step_of("member")
 @action(member=MEMBER, offset=Maybe(OFFSET), metadata=METADATA)
 def member_begin(s: State, member: int, offset: int, metadata: int) -> bool:
     """A member begins at the offset that the coordinator has answered. Without an offset, it tries offset 0."""
@@ -66,6 +69,10 @@ def member_begin(s: State, member: int, offset: int, metadata: int) -> bool:
 
 
 @upholds("OFF-2.all")
+@step_of("member")
+@not_local("a replaced coordinator's answer is no message, so the member reads the log")
+@needs(MAX_FAULTS)
+@OUTDATED_ANSWER
 @action(member=MEMBER, version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
 def member_begin_at_outdated_answer(s: State, member: int, version: int, offset: int, metadata: int) -> bool:
     """A member begins at an outdated OffsetFetch response, which Apache Kafka allows.
@@ -84,6 +91,7 @@ def member_begin_at_outdated_answer(s: State, member: int, version: int, offset:
 
 
 @upholds("OFF-2.all")
+@step_of("member")
 @action(member=MEMBER, end=OFFSET)
 def member_receive(s: State, member: int, end: int) -> bool:
     """A poll returns the next records of the partition."""
@@ -95,6 +103,7 @@ def member_receive(s: State, member: int, end: int) -> bool:
 
 
 @upholds("OFF-2.all", "OFF-2.once")
+@step_of("member")
 @action(member=MEMBER, end=OFFSET)
 def member_process(s: State, member: int, end: int) -> bool:
     """The application processes records that it has received."""
@@ -126,6 +135,8 @@ def process_after_reset(o: Offsets, end: int) -> bool:
 
 
 @upholds("OFF-2")
+@step_of("member")
+@needs(MAX_FAULTS)
 @action(member=MEMBER, offset=OFFSET)
 def member_reset_position(s: State, member: int, offset: int) -> bool:
     """The position does not exist in the partition. The member follows auto.offset.reset, or a truncation (KIP-320)."""
@@ -142,6 +153,7 @@ def member_reset_position(s: State, member: int, offset: int) -> bool:
 
 
 @upholds("OFF-2.all", "OFF-2.next")
+@step_of("member")
 @action(member=MEMBER, offset=OFFSET, metadata=METADATA)
 def member_send_commit(s: State, member: int, offset: int, metadata: int) -> bool:
     """A member commits what it has processed. If it commits first, it commits what it has received."""
@@ -175,6 +187,9 @@ def awaits_commit(position: Position) -> bool:
 
 
 @upholds("OFF-2")
+@step_of("member")
+@needs(MAX_FAULTS)
+@BOOKKEEPING
 @action(member=MEMBER, offset=OFFSET)
 def member_give_up_commit(s: State, member: int, offset: int) -> bool:
     """A member's commit is refused, or gets no response in time. It may be stored all the same.
@@ -190,6 +205,7 @@ def member_give_up_commit(s: State, member: int, offset: int) -> bool:
 
 
 @upholds("OFF-2")
+@step_of("member")
 @action(member=MEMBER)
 def member_drop(s: State, member: int) -> bool:
     """A member hears that it has lost the partition, or it crashes."""
@@ -200,6 +216,8 @@ def member_drop(s: State, member: int) -> bool:
 
 
 @upholds("OFF-2.next")
+@step_of("member")
+@BOOKKEEPING  # with transactions, a member just drops the partition
 @action(member=MEMBER)
 def member_hand_over(s: State, member: int) -> bool:
     """A member gives up the partition in good order: its last commit, if it has sent any, covers all it has received.

@@ -4,12 +4,16 @@ Source: KIP-211 (expiry from the time at which the group became empty), KIP-229,
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Bool, Maybe, action
+from logproof.specs.language import NONE, Bool, Maybe, action, needs, step_of
 from logproof.specs.offsets.group_offsets import ablations, state
+from logproof.specs.offsets.group_offsets.roles import BOOKKEEPING, FROM_OUTSIDE, REMOVAL
 from logproof.specs.offsets.group_offsets.state import MAX_TIME, MAX_WRITES, MEMBERSHIP, OFFSET, TIME, Offsets, State
 
 
 @upholds("OFF-3")
+@step_of("coordinator")
+@needs(MAX_TIME)
+@BOOKKEEPING
 @action(now=TIME, retention=TIME)
 def coordinator_read_clock(s: State, now: int, retention: int) -> bool:
     """A coordinator reads its clock and offsets.retention. Brokers may differ in both, so time may go back."""
@@ -21,6 +25,9 @@ def coordinator_read_clock(s: State, now: int, retention: int) -> bool:
 
 
 @upholds("OFF-3")
+@step_of("coordinator")
+@needs(MAX_TIME)
+@BOOKKEEPING
 @action(membership=MEMBERSHIP)
 def group_change_members(s: State, membership: int) -> bool:
     """Members join, leave, or subscribe to other topics."""
@@ -42,6 +49,9 @@ def remove_offset(o: Offsets) -> bool:
 
 
 @upholds("OFF-3")
+@step_of("coordinator")
+@needs(MAX_TIME)
+@REMOVAL
 @action()
 def coordinator_expire_offset(s: State) -> bool:
     """An old offset expires if the group has been empty for as long, or if its members read only other topics."""
@@ -59,6 +69,9 @@ def coordinator_expire_offset(s: State) -> bool:
 
 
 @upholds("OFF-3")
+@step_of("coordinator")
+@needs(state.MAX_FAULTS)
+@REMOVAL
 @action()
 def operator_delete_offset(s: State) -> bool:
     """An operator deletes the offset, or the whole group."""
@@ -66,6 +79,9 @@ def operator_delete_offset(s: State) -> bool:
 
 
 @upholds("OFF-5")
+@step_of("environment")
+@needs(state.MAX_FAULTS)
+@FROM_OUTSIDE
 @action()
 def operator_delete_topic(s: State) -> bool:
     """The topic of the partition is deleted."""
@@ -76,6 +92,9 @@ def operator_delete_topic(s: State) -> bool:
 
 
 @upholds("OFF-5")
+@step_of("coordinator")
+@needs(state.MAX_FAULTS)
+@REMOVAL
 @action(is_removed=Bool())
 def coordinator_clean_deleted_topic(s: State, is_removed: bool) -> bool:
     """A coordinator that has read of the deletion looks at its offsets. If it has one of the topic, it removes it."""
@@ -91,6 +110,9 @@ def coordinator_clean_deleted_topic(s: State, is_removed: bool) -> bool:
 
 
 @upholds("OFF-5")
+@step_of("environment")
+@needs(state.MAX_FAULTS)
+@FROM_OUTSIDE
 @action()
 def operator_create_topic(s: State) -> bool:
     """A new topic gets the name of the deleted one, maybe before any coordinator has read of the deletion."""
@@ -101,6 +123,9 @@ def operator_create_topic(s: State) -> bool:
 
 
 @upholds("OFF-5")
+@step_of("coordinator")
+@needs(state.MAX_FAULTS)
+@FROM_OUTSIDE
 @action(offset=Maybe(OFFSET))
 def coordinator_answer_for_new_topic(s: State, offset: int) -> bool:
     """The coordinator answers a fetch for the new topic, for which nobody has committed yet.

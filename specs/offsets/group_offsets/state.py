@@ -77,29 +77,34 @@ class Commit(Record):
     member = Maybe(MEMBER)
     offset = Maybe(OFFSET)
     metadata = METADATA
-    version = VERSION
+    version = VERSION.state_of("coordinator")
     """The version that the commit has made, once it is stored."""
-    fetched_version = VERSION
+    fetched_version = VERSION.history()
     """The version that its member had fetched when it took the partition."""
-    is_current = Bool()
+    is_current = Bool().history()
     """The member has neither lost the partition nor reset its position, between sending and the acknowledgement."""
 
 
 class Position(Record):
-    """How far a member has come since it took the partition. All offsets are exclusive ends."""
+    """How far a member has come since it took the partition. All offsets are exclusive ends.
 
-    stage = Int(NO_OWNER, READING, names=("NO_OWNER", "OWNER", "FETCHED", "READING"))
-    version = VERSION
+    The fields that the coordinator uses too stand for an OffsetFetch, and for the responses to it and to a commit.
+    """
+
+    stage = Int(NO_OWNER, READING, names=("NO_OWNER", "OWNER", "FETCHED", "READING")).message_of(
+        "member", "coordinator"
+    )
+    version = VERSION.message_of("member", "coordinator")
     """The version of the log that the coordinator has answered with."""
-    fetched = Maybe(OFFSET)
-    metadata = METADATA
+    fetched = Maybe(OFFSET).message_of("member", "coordinator")
+    metadata = METADATA.message_of("member", "coordinator")
     """`fetched` and `metadata` are the coordinator's answer, until the member begins to read."""
     received = OFFSET
     processed = OFFSET
     """How far the application has processed. Both `processed` and `sent` are at most `received`."""
     sent = Maybe(OFFSET)
     """The offset of the member's last commit."""
-    acknowledged = OFFSET
+    acknowledged = OFFSET.message_of("member", "coordinator")
     """The highest of its commits that are acknowledged. Before any, the offset at which it has begun."""
     is_reset = Bool()
     """The position was reset, in a group with `commits_first`. The member may still hold records from before that."""
@@ -110,61 +115,61 @@ class Position(Record):
 class Offsets(Record):
     """The committed offset of a partition, and those who read and write it."""
 
-    commits_first = Bool()
+    commits_first = Bool().read_by("member")
     """Members commit records before they process them (at most once), and not afterwards (at least once)."""
-    log = Array(Write, MAX_WRITES + 1)
+    log = Array(Write, MAX_WRITES + 1).state_of("coordinator")
     """What each version says. Version 0 has no offset."""
-    end = VERSION
+    end = VERSION.state_of("coordinator")
     """The newest version, at the high watermark of the coordinator's log. It never decreases."""
-    known = VERSION
+    known = VERSION.state_of("coordinator")
     """The newest version that the current coordinator has acknowledged, or has returned for an OffsetFetch."""
-    inherited = VERSION
+    inherited = VERSION.state_of("coordinator")
     """The version that the earlier coordinators have left.
 
     The coordinator answers with a version from `max(known, inherited)` to `end`. For example, version 1 is acknowledged
     and version 2 is only stored, so a fetch may get either. After a fail-over it must get version 2, since the new
     coordinator can't tell which commits were acknowledged.
     """
-    answered = Maybe(VERSION)
+    answered = Maybe(VERSION).state_of("coordinator")
     """The version of the coordinator's last answer, if no commit was acknowledged since. Only properties read this."""
-    commits = Array(Commit, MAX_COMMITS)
-    sent = Int(0, MAX_COMMITS)
-    positions = Array(Position, MEMBER)
-    clock = TIME
-    retention = TIME
-    membership = MEMBERSHIP
-    emptied = TIME
+    commits = Array(Commit, MAX_COMMITS).message_of("member", "coordinator")
+    sent = Int(0, MAX_COMMITS).counter()
+    positions = Array(Position, MEMBER).state_of("member[self]")
+    clock = TIME.state_of("coordinator")
+    retention = TIME.state_of("coordinator")
+    membership = MEMBERSHIP.state_of("coordinator")
+    emptied = TIME.state_of("coordinator")
     """When the last member has left."""
-    is_topic_deleted = Bool()
-    is_cleaned = Bool()
+    is_topic_deleted = Bool().state_of("coordinator")
+    is_cleaned = Bool().state_of("coordinator")
     """The coordinator has looked for the offsets of deleted topics, and nobody has committed since."""
-    is_topic_recreated = Bool()
+    is_topic_recreated = Bool().state_of("coordinator")
     """A new topic has the name of the deleted one, and another topic id."""
-    offset_of_new_topic = Maybe(OFFSET)
+    offset_of_new_topic = Maybe(OFFSET).state_of("coordinator")
     """What the coordinator has answered for the new topic, before anybody has committed for it."""
-    stop = Maybe(OFFSET)
+    stop = Maybe(OFFSET).history()
     """Where the last owner has stopped, if it has handed the partition over and nobody has committed since."""
-    times_processed = Int(0, 2)
+    times_processed = Int(0, 2).history()
     """How often the watched record was processed; 2 stands for any larger number."""
-    is_passed_over = Bool()
+    is_passed_over = Bool().history()
     """A reset of a position, or a commit from outside the group, has passed the watched record."""
-    is_overwritten = Bool()
+    is_overwritten = Bool().history()
     """The offset was removed, or a client that is no member has committed."""
-    is_reset = Bool()
+    is_reset = Bool().history()
     """The position of a member was reset."""
-    is_answer_outdated = Bool()
+    is_answer_outdated = Bool().history()
     """A member has begun at the answer of a replaced coordinator, or at one from before it took the partition."""
-    is_reordered = Bool()
+    is_reordered = Bool().history()
     """A commit has moved the offset back, because it was stored after a later commit of the same member."""
-    is_contested = Bool()
+    is_contested = Bool().history()
     """A member's commit is stored although another member has committed since the version that it had fetched."""
-    faults = Int(0, MAX_FAULTS)
+    faults = Int(0, MAX_FAULTS).counter()
 
 
 class State(Record):
     """The state has a single field, so that the specs of both group protocols can inherit it, and add their own."""
 
-    offsets = Nested(Offsets)
+    offsets = Nested(Offsets).spec_only()
 
 
 def count_fault(o: Offsets) -> bool:

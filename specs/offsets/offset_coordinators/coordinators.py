@@ -1,7 +1,7 @@
 """The coordinators of `offset_coordinators`. Each uses only its own broker's log, whether or not that still leads."""
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Bool, action
+from logproof.specs.language import NONE, Bool, action, needs, not_local, step_of
 from logproof.specs.offsets.group_offsets import coordinator
 from logproof.specs.offsets.group_offsets import state as offsets
 from logproof.specs.offsets.group_offsets.state import COMMIT, MEMBER, OFFSET
@@ -20,6 +20,7 @@ from logproof.specs.offsets.offset_coordinators.state import (
 
 
 @upholds("GRP-4")
+@step_of("broker")
 @action(broker=BROKER)
 def coordinator_load(s: State, broker: int) -> bool:
     """The coordinator reads the next record, if there is any, and then looks at the high watermark."""
@@ -35,6 +36,7 @@ def coordinator_load(s: State, broker: int) -> bool:
 
 
 @upholds("GRP-4")
+@step_of("broker")
 @action(broker=BROKER)
 def coordinator_activate(s: State, broker: int) -> bool:
     """A load has ended. From now on, the coordinator is told when the high watermark moves.
@@ -78,6 +80,7 @@ def append(broker: Broker, entry: Entry) -> None:
 
 
 @upholds("OFF-1.last")
+@step_of("broker")
 @action(broker=BROKER, commit=COMMIT)
 def coordinator_append_commit(s: State, broker: int, commit: int) -> bool:
     """A coordinator appends a commit to its own log."""
@@ -91,6 +94,8 @@ def coordinator_append_commit(s: State, broker: int, commit: int) -> bool:
 
 
 @upholds("OFF-1.last")
+@step_of("broker")
+@needs(OTHER_WRITES)
 @action(broker=BROKER)
 def coordinator_append_tombstone(s: State, broker: int) -> bool:
     """A coordinator removes the offset, since it has expired, or it or its topic is deleted."""
@@ -102,6 +107,8 @@ def coordinator_append_tombstone(s: State, broker: int) -> bool:
 
 
 @upholds("OFF-1.last")
+@step_of("broker")
+@needs(OTHER_WRITES)
 @action(broker=BROKER, offset=OFFSET)
 def coordinator_stage_offset(s: State, broker: int, offset: int) -> bool:
     """A coordinator appends the offset of an open transaction. The next coordinator loads it with the log."""
@@ -114,6 +121,8 @@ def coordinator_stage_offset(s: State, broker: int, offset: int) -> bool:
 
 
 @upholds("OFF-1.last")
+@step_of("broker")
+@needs(OTHER_WRITES)
 @action(broker=BROKER, commits=Bool())
 def coordinator_append_marker(s: State, broker: int, commits: bool) -> bool:
     """A marker ends the transaction. Its staged offset becomes the group's offset, or is forgotten."""
@@ -130,6 +139,8 @@ def coordinator_append_marker(s: State, broker: int, commits: bool) -> bool:
 
 
 @upholds("OFF-1.kept")
+@step_of("broker")
+@not_local("the member gets the response in the same step, unless it has lost its position since")
 @action(broker=BROKER, at=END)
 def coordinator_acknowledge_write(s: State, broker: int, at: int) -> bool:
     """A coordinator acknowledges a write of its own epoch that is below the high watermark that it knows."""
@@ -148,6 +159,7 @@ def coordinator_acknowledge_write(s: State, broker: int, at: int) -> bool:
 
 
 @upholds("OFF-1.last")
+@step_of("broker")
 @action(broker=BROKER, member=MEMBER, is_stable=Bool())
 def coordinator_read_offset(s: State, broker: int, member: int, is_stable: bool) -> bool:
     """A coordinator reads its latest offset, and appends a mark. The response waits until the mark is committed.
@@ -178,6 +190,7 @@ def coordinator_read_offset(s: State, broker: int, member: int, is_stable: bool)
 
 
 @upholds("OFF-1.last")
+@step_of("broker")
 @action(broker=BROKER, member=MEMBER)
 def coordinator_send_offset(s: State, broker: int, member: int) -> bool:
     """The response leaves at any later time, so it may wait behind the acknowledgements of later commits."""

@@ -1,7 +1,7 @@
 """How the members of `offset_coordinators` get their position. All their other actions are those of `group_offsets`."""
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import action
+from logproof.specs.language import action, step_of
 from logproof.specs.offsets.group_offsets import members
 from logproof.specs.offsets.group_offsets import state as offsets
 from logproof.specs.offsets.group_offsets.state import MEMBER
@@ -14,6 +14,7 @@ def lacks_position(s: State, member: int) -> bool:
 
 
 @upholds("OFF-1.last")
+@step_of("member")
 @action(member=MEMBER)
 def member_ask(s: State, member: int) -> bool:
     """A member sends OffsetFetch, which may reach any broker. It gives up its last request."""
@@ -24,6 +25,7 @@ def member_ask(s: State, member: int) -> bool:
 
 
 @upholds("OFF-2.next")
+@step_of("member")
 @action(member=MEMBER)
 def member_take_response(s: State, member: int) -> bool:
     """A member begins at the offset in the response, whether or not `group_offsets` allows that."""

@@ -6,7 +6,7 @@ clean elections. No machine checks that these four actions say the same as that 
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, action
+from logproof.specs.language import NONE, action, step_of
 from logproof.specs.offsets.group_offsets import coordinator, removal
 from logproof.specs.offsets.group_offsets.state import MAX_FAULTS, MAX_WRITES
 from logproof.specs.offsets.offset_coordinators import ablations, state
@@ -30,6 +30,7 @@ def has_committed_records(s: State, broker: int, end: int) -> bool:
 
 
 @upholds("OFF-1.kept")
+@step_of("environment")
 @action(broker=BROKER, source=BROKER, end=END, high_watermark=END)
 def log_elect(s: State, broker: int, source: int, end: int, high_watermark: int) -> bool:
     """The new leader has all committed records, and any further ones of an earlier leader. The old one isn't told.
@@ -57,6 +58,7 @@ def log_elect(s: State, broker: int, source: int, end: int, high_watermark: int)
 
 
 @upholds("OFF-1")
+@step_of("environment")
 @action(broker=BROKER)
 def log_depose(s: State, broker: int) -> bool:
     """A broker learns that it no longer leads, or it crashes."""
@@ -77,6 +79,7 @@ def close(broker: Broker) -> None:
 
 
 @upholds("OFF-1.kept")
+@step_of("environment")
 @action()
 def log_commit(s: State) -> bool:
     """The next record is on enough replicas. For `group_offsets`, its write or its fetch happens just now.
@@ -114,6 +117,7 @@ def answer_at_mark(s: State, member: int, epoch: int) -> None:
 
 
 @upholds("OFF-1.kept")
+@step_of("environment")
 @action(broker=BROKER, high_watermark=END)
 def log_move_high_watermark(s: State, broker: int, high_watermark: int) -> bool:
     """A leader, also a replaced one, learns that records of its log are committed. It tells an active coordinator."""

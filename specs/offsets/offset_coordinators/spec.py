@@ -1,11 +1,11 @@
 """The spec `offset_coordinators`: the members of `group_offsets`, with brokers in the place of its one coordinator."""
 
-from dataclasses import replace
 from functools import partial
 
 from logproof.specs.catalogue.kafka_rules import with_kafka_rules
 from logproof.specs.language import Include, Node, Nodes, compose, together
-from logproof.specs.offsets.group_offsets import coordinator, nodes
+from logproof.specs.language.placement import declared_node
+from logproof.specs.offsets.group_offsets import coordinator
 from logproof.specs.offsets.group_offsets import members as abstract_members
 from logproof.specs.offsets.group_offsets.protocol import SPEC as GROUP_OFFSETS
 from logproof.specs.offsets.offset_coordinators import (
@@ -18,7 +18,7 @@ from logproof.specs.offsets.offset_coordinators import (
 )
 from logproof.specs.offsets.offset_coordinators.view import with_brokers
 
-OF_MEMBERS = (
+ACTIONS = (
     together(abstract_members.member_take, members.expect_acknowledged),
     members.member_ask,
     members.member_take_response,
@@ -29,44 +29,27 @@ OF_MEMBERS = (
     abstract_members.member_give_up_commit,
     together(abstract_members.member_hand_over, members.forget_fetch),
     together(abstract_members.member_drop, members.forget_fetch),
-)
-OTHER_WRITES = (
-    coordinators.coordinator_append_tombstone,
-    coordinators.coordinator_stage_offset,
-    coordinators.coordinator_append_marker,
-)
-OF_COORDINATORS = (
     coordinators.coordinator_load,
     coordinators.coordinator_activate,
     coordinators.coordinator_append_commit,
-    *OTHER_WRITES,
+    coordinators.coordinator_append_tombstone,
+    coordinators.coordinator_stage_offset,
+    coordinators.coordinator_append_marker,
     coordinators.coordinator_acknowledge_write,
     coordinators.coordinator_read_offset,
     coordinators.coordinator_send_offset,
-)
-OF_THE_ENVIRONMENT = (
     replication.log_elect,
     replication.log_depose,
     replication.log_commit,
     replication.log_move_high_watermark,
     coordinator.client_send_commit,
 )
-ACTIONS = (*OF_MEMBERS, *OF_COORDINATORS, *OF_THE_ENVIRONMENT)
-FETCH = tuple(f"fetches.{name}" for name in ("stage", "epoch", "awaited", "offset", "metadata"))
+ABSTRACT_COORDINATOR = declared_node("coordinator", GROUP_OFFSETS.state)
+COMMITS = tuple(path for path in ABSTRACT_COORDINATOR.messages if path.startswith("offsets.commits."))
 NODES = Nodes(
-    nodes=(
-        replace(nodes.MEMBER, actions=OF_MEMBERS, messages=(*nodes.MEMBER.messages, *FETCH)),
-        Node("broker", OF_COORDINATORS, state=("brokers[self]",), messages=(*nodes.COMMITS, *FETCH, "appended_at")),
-    ),
-    environment=OF_THE_ENVIRONMENT,
-    history=(
-        *nodes.HISTORY,
-        *nodes.of_offsets("log end known inherited answered commits.version is_cleaned"),
-        *("fetches.expected", "fetches.seen", "fetches.is_of_leader", "leader", "acknowledged", "is_refused"),
-    ),
-    counters=nodes.COUNTERS,
-    exceptions={coordinators.coordinator_acknowledge_write: nodes.EXCEPTIONS["coordinator_acknowledge"]},
+    nodes=(Node("member", messages=COMMITS), Node("broker", messages=COMMITS)), history=ABSTRACT_COORDINATOR.state
 )
+"""The brokers get the commits in the place of the one coordinator, whose state is only history here."""
 ABSTRACT = Include(
     GROUP_OFFSETS,
     without=(
@@ -95,7 +78,6 @@ SPEC = with_kafka_rules(
         ),
         auxiliary_invariants=inductive_invariant.CONJUNCTS,
         reachable=(properties.replaced_coordinator_holds_an_old_offset,),
-        vacuous_if_zero=tuple((action, state.OTHER_WRITES) for action in OTHER_WRITES),
         defaults={"members": 1, "max_writes": 1, "max_faults": 0},
         nodes=NODES,
         view=partial(with_brokers, GROUP_OFFSETS.view),

@@ -73,27 +73,27 @@ class Fetch(Record):
     awaited = END
     offset = Maybe(OFFSET)
     metadata = METADATA
-    expected = END
+    expected = END.history()
     """The last write that was acknowledged before the request was sent."""
-    seen = END
+    seen = END.history()
     """The response says what the log says up to here."""
-    is_of_leader = Bool()
+    is_of_leader = Bool().history()
     """No later leader was elected before the coordinator got the request."""
 
 
 class State(offsets.State):
     """`offsets` has the members and their commits. Its log is only history here, which no coordinator reads."""
 
-    brokers = Array(Broker, BROKER)
-    fetches = Array(Fetch, MEMBER)
-    appended_at = Array(END, MAX_COMMITS)
+    brokers = Array(Broker, BROKER).state_of("broker[self]")
+    fetches = Array(Fetch, MEMBER).message_of("member", "broker")
+    appended_at = Array(END, MAX_COMMITS).message_of("broker")
     """Where a coordinator has appended each commit. It is 0 while the request is on its way."""
-    leader = BROKER
+    leader = BROKER.history()
     committed = END
     """How many records of the leader's log each later leader will have. No node knows this."""
-    acknowledged = END
+    acknowledged = END.history()
     """The last record whose write was acknowledged."""
-    is_refused = Bool()
+    is_refused = Bool().history()
     """`group_offsets` has refused a step."""
 
 

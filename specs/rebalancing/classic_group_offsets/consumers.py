@@ -13,7 +13,7 @@ Left out: heartbeats as messages. A consumer may learn at any time what a heartb
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import action, contains, is_subset
+from logproof.specs.language import action, contains, is_subset, needs, not_local, step_of
 from logproof.specs.rebalancing.classic_group_offsets import ablations, state
 from logproof.specs.rebalancing.classic_group_offsets.state import INSTANCE, MAX_DISTURBANCES, MEMBER, MEMBERS, State
 
@@ -37,6 +37,9 @@ def needs_to_join(s: State, member: int) -> bool:
 
 
 @upholds("GRP-3")
+@step_of("member")
+@not_local("it reads another node only to decide whether the step counts as a disturbance")
+@needs(state.INSTANCES)
 @action(member=MEMBER, instance_id=INSTANCE)
 def consumer_become_static(s: State, member: int, instance_id: int) -> bool:
     """A consumer is configured with an instance id before it starts. A duplicate id is a disturbance."""
@@ -50,6 +53,8 @@ def consumer_become_static(s: State, member: int, instance_id: int) -> bool:
 
 
 @upholds("GRP-1.owner", owned="GRP-2.eager")
+@step_of("member")
+@not_local("heartbeats and error responses are no messages, so the consumer reads the coordinator's state")
 @action(member=MEMBER)
 def consumer_join(s: State, member: int) -> bool:
     """A consumer starts to join. It gives up its partitions before, unless the group rebalances cooperatively.
@@ -74,6 +79,9 @@ def consumer_join(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("member")
+@not_local("heartbeats and error responses are no messages, so the consumer reads the coordinator's state")
+@needs(MAX_DISTURBANCES, MEMBERS - 1)
 @action(member=MEMBER)
 def consumer_repeat_join(s: State, member: int) -> bool:
     """A consumer has no response to its JoinGroup in time, and sends it again. The first one may still arrive.
@@ -94,6 +102,7 @@ def consumer_repeat_join(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1.owner")
+@step_of("member")
 @action(member=MEMBER)
 def consumer_handle_join_response(s: State, member: int) -> bool:
     """A consumer hears that it is in a new generation, and asks for its assignment.
@@ -113,6 +122,7 @@ def consumer_handle_join_response(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1.owner", owned="GRP-2.moved")
+@step_of("member")
 @action(member=MEMBER)
 def consumer_handle_sync_response(s: State, member: int) -> bool:
     """A consumer gives up the partitions that it is not assigned, and starts to consume the new ones.
@@ -130,6 +140,9 @@ def consumer_handle_sync_response(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1.owner")
+@step_of("member")
+@not_local("heartbeats and error responses are no messages, so the consumer reads the coordinator's state")
+@needs(MAX_DISTURBANCES)
 @action(member=MEMBER)
 def consumer_lose_membership(s: State, member: int) -> bool:
     """A consumer hears that it is no member, or in an old generation: it has lost its partitions, and must join.
@@ -154,6 +167,8 @@ def consumer_lose_membership(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("member")
+@needs(MAX_DISTURBANCES)
 @action(member=MEMBER)
 def consumer_leave(s: State, member: int) -> bool:
     """A consumer leaves or crashes. The coordinator hears of it, or its session times out."""
@@ -165,6 +180,8 @@ def consumer_leave(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("member")
+@needs(MAX_DISTURBANCES)
 @action(member=MEMBER)
 def consumer_stall(s: State, member: int) -> bool:
     """A consumer's application hangs. Its heartbeats go on, so its session does not time out."""

@@ -13,7 +13,7 @@ Left out: the delay of the first rebalance; member ids that nobody has joined wi
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Maybe, action, contains, insert, is_subset, remove
+from logproof.specs.language import NONE, Maybe, action, contains, insert, is_subset, needs, not_local, remove, step_of
 from logproof.specs.rebalancing.classic_group_offsets import ablations, state
 from logproof.specs.rebalancing.classic_group_offsets.consumers import count_disturbance, may_disturb
 from logproof.specs.rebalancing.classic_group_offsets.state import (
@@ -90,6 +90,8 @@ def is_withheld(s: State, partition: int, member: int) -> bool:
 
 
 @upholds("GRP-1.owner")
+@step_of("member")
+@not_local("the leader reads and writes the coordinator's state, in place of a JoinGroup response and a SyncGroup")
 @action(partition=PARTITION, member=Maybe(MEMBER))
 def leader_assign(s: State, partition: int, member: int) -> bool:
     """The leader's assignor gives one partition to a member.
@@ -116,6 +118,8 @@ def leader_assign(s: State, partition: int, member: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("member")
+@not_local("the leader reads and writes the coordinator's state, in place of a JoinGroup response and a SyncGroup")
 @action(partitions=OWNED)
 def leader_omit(s: State, partitions: int) -> bool:
     """The leader leaves out some partitions, such as those to which nobody subscribes. No rebalance follows."""
@@ -126,6 +130,8 @@ def leader_omit(s: State, partitions: int) -> bool:
 
 
 @upholds("GRP-1.owner", "GRP-1.fenced", log="GRP-4")
+@step_of("coordinator")
+@not_local("a request is no message, so the coordinator reads it from its consumer's state when it handles it")
 @action(member=MEMBER)
 def coordinator_handle_sync(s: State, member: int) -> bool:
     """A SyncGroup arrives. That of the leader has the assignment, which goes to the log before anybody gets it."""
@@ -169,6 +175,9 @@ def is_overdue(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("coordinator")
+@not_local("it reads another node only to decide whether the step counts as a disturbance")
+@needs(MAX_DISTURBANCES)
 @action(member=MEMBER)
 def coordinator_expel(s: State, member: int) -> bool:
     """A member leaves, its session times out, or it does not join in time. The others rebalance.
@@ -192,6 +201,8 @@ def coordinator_expel(s: State, member: int) -> bool:
 
 
 @upholds("GRP-4")
+@step_of("coordinator")
+@needs(MAX_DISTURBANCES)
 @action()
 def coordinator_fail_over(s: State) -> bool:
     """Another broker becomes coordinator, and has what is in the log. Waiting consumers must ask it again."""

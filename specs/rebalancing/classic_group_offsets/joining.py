@@ -5,7 +5,7 @@ Left out: the delay of the first rebalance; member ids that nobody has joined wi
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Maybe, action, contains, insert, remove
+from logproof.specs.language import NONE, Maybe, action, contains, insert, needs, not_local, remove, step_of
 from logproof.specs.rebalancing.classic_group_offsets import ablations, coordinator, state
 from logproof.specs.rebalancing.classic_group_offsets.consumers import count_disturbance, may_disturb
 from logproof.specs.rebalancing.classic_group_offsets.state import (
@@ -36,6 +36,8 @@ def is_unknown(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1.owner", "GRP-1.fenced", "GRP-3.unique")
+@step_of("coordinator")
+@not_local("a request is no message, so the coordinator reads it from its consumer's state when it handles it")
 @action(member=MEMBER)
 def coordinator_handle_join(s: State, member: int) -> bool:
     """A JoinGroup arrives, which starts a rebalance, unless it changes nothing. Then the member is told its generation.
@@ -74,6 +76,8 @@ def await_others(s: State, member: int, claims: int, generation: int) -> None:
 
 
 @upholds("GRP-1")
+@step_of("coordinator")
+@needs(state.MAX_DISTURBANCES, MEMBERS - 1)
 @action(member=MEMBER)
 def coordinator_handle_late_join(s: State, member: int) -> bool:
     """A JoinGroup arrives that its consumer has sent again since, so it does not wait for this response."""
@@ -107,6 +111,8 @@ def may_lead(s: State, leader: int) -> bool:
 
 
 @upholds("GRP-1.owner", log="GRP-4")
+@step_of("coordinator")
+@not_local("a request is no message, so the coordinator reads it from its consumer's state when it handles it")
 @action(leader=Maybe(MEMBER))
 def coordinator_complete_join(s: State, leader: int) -> bool:
     """All members have joined, or none is left: the next generation begins. Any member that has joined may lead it.

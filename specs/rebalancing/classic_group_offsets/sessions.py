@@ -6,7 +6,7 @@ Source: KIP-345; session.timeout.ms.
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import Expect, SetOf, ablation, action, contains, insert, remove
+from logproof.specs.language import Expect, SetOf, ablation, action, contains, insert, needs, remove, step_of
 from logproof.specs.rebalancing.classic_group_offsets import state
 from logproof.specs.rebalancing.classic_group_offsets.state import INSTANCES, MEMBER
 
@@ -20,7 +20,7 @@ STATIC_MEMBER_EXPELLED_EARLY = ablation(
 class State(state.State):
     """The group, and the static members that have stopped and whose sessions have ended."""
 
-    ended_sessions = SetOf(MEMBER)
+    ended_sessions = SetOf(MEMBER).state_of("coordinator").spec_only()
 
 
 def is_expected_back(s: State, member: int) -> bool:
@@ -33,6 +33,8 @@ def is_expected_back(s: State, member: int) -> bool:
 
 
 @upholds("GRP-3")
+@step_of("environment")
+@needs(INSTANCES)
 @action(member=MEMBER)
 def session_end(s: State, member: int) -> bool:
     """A member's time is up, or it has left for good. That matters only if it is static and has stopped."""

@@ -105,32 +105,34 @@ class Response(Record):
 class State(Record):
     """A group, its log, and the consumers. The fields from `state` to `group` are in the coordinator's memory."""
 
-    is_cooperative = Bool()
+    is_cooperative = Bool().read_by("member", "coordinator")
     """Members keep their partitions while they join again (KIP-429)."""
-    state = Int(EMPTY, STABLE, names=("EMPTY", "PREPARING_REBALANCE", "COMPLETING_REBALANCE", "STABLE"))
-    awaiting_join = SetOf(MEMBER)
+    state = Int(EMPTY, STABLE, names=("EMPTY", "PREPARING_REBALANCE", "COMPLETING_REBALANCE", "STABLE")).state_of(
+        "coordinator"
+    )
+    awaiting_join = SetOf(MEMBER).state_of("coordinator")
     """The members whose JoinGroup the coordinator completes when all have joined."""
-    late_joins = SetOf(MEMBER)
+    late_joins = SetOf(MEMBER).state_of("coordinator")
     """The members of `awaiting_join` that are there by a `LateJoin`. Their consumers ignore the response to it."""
-    awaiting_sync = SetOf(MEMBER)
+    awaiting_sync = SetOf(MEMBER).state_of("coordinator")
     """The members whose SyncGroup the coordinator completes when it has the leader's."""
-    listed_members = SetOf(MEMBER)
+    listed_members = SetOf(MEMBER).state_of("coordinator")
     """The members that the leader's JoinGroup response has listed, until the leader has assigned the partitions."""
-    unassigned = SetOf(PARTITION)
+    unassigned = SetOf(PARTITION).state_of("coordinator")
     """The partitions on which the leader has yet to decide. One step assigns one partition, which keeps steps small."""
-    last_generation = GENERATION
+    last_generation = GENERATION.state_of("coordinator")
     """The last generation that has begun. It survives a fail-over, so no number is used twice. Kafka may reuse one."""
-    group = Nested(GroupMetadata)
-    log = Nested(GroupMetadata)
+    group = Nested(GroupMetadata).state_of("coordinator")
+    log = Nested(GroupMetadata).state_of("coordinator")
     """The group as it was last persisted, to which a fail-over returns. It equals `group` in EMPTY and STABLE.
 
     `log.generation <= group.generation <= last_generation`. For example, generation 3 is stable, and the coordinator
     fails before the assignment of generation 4 is written. The group returns to generation 3, and the next one is 5.
     """
-    consumers = Array(Consumer, MEMBER)
-    responses = Array(Response, MEMBER)
-    late_requests = Array(LateJoin, MEMBER)
-    disturbances = Int(0, MAX_DISTURBANCES)
+    consumers = Array(Consumer, MEMBER).state_of("member[self]")
+    responses = Array(Response, MEMBER).message_of("member[self]", "coordinator")
+    late_requests = Array(LateJoin, MEMBER).message_of("member[self]", "coordinator")
+    disturbances = Int(0, MAX_DISTURBANCES).counter()
     """How often something has happened that makes the group rebalance again. After the last time, it must settle."""
 
 

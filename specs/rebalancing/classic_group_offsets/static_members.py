@@ -5,7 +5,7 @@ Left out: a leader that restarts with another subscription (KIP-814).
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import action, contains, insert, remove
+from logproof.specs.language import action, contains, insert, needs, not_local, remove, step_of
 from logproof.specs.rebalancing.classic_group_offsets import ablations, coordinator, state
 from logproof.specs.rebalancing.classic_group_offsets.consumers import count_disturbance, may_disturb
 from logproof.specs.rebalancing.classic_group_offsets.state import MEMBER, GroupMetadata, State
@@ -22,6 +22,9 @@ def replace_member(group: GroupMetadata, old: int, new: int) -> None:
 
 
 @upholds("GRP-3.back", "GRP-3.unique", log="GRP-4")
+@step_of("coordinator")
+@not_local("a request is no message, so the coordinator reads it from its consumer's state when it handles it")
+@needs(state.INSTANCES)
 @action(member=MEMBER, old=MEMBER)
 def coordinator_replace_member(s: State, member: int, old: int) -> bool:
     """A static member has restarted, and its JoinGroup arrives: it takes the place of the member that it was.

@@ -6,7 +6,7 @@ Source: ClassicGroup.validateOffsetCommit and ConsumerCoordinator.onJoinPrepare 
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Array, Expect, ablation, action, contains, insert
+from logproof.specs.language import NONE, Array, Expect, ablation, action, contains, insert, not_local, step_of
 from logproof.specs.offsets.group_offsets.state import MAX_COMMITS
 from logproof.specs.rebalancing import committed_offsets
 from logproof.specs.rebalancing.classic_group_offsets import sessions, state
@@ -22,12 +22,8 @@ UNFENCED_COMMIT = ablation(
 class State(sessions.State, committed_offsets.State):
     """The group, and the offsets of one of its partitions."""
 
-    partition = PARTITION
-    commit_generations = Array(GENERATION, MAX_COMMITS)
-
-
-HISTORY = "disturbances", "ended_sessions", "offsets", "handover", "partition", "commit_generations"
-"""The fields at the end of the state that a journal does not write. The spec keeps them by itself."""
+    partition = PARTITION.read_by("member", "coordinator").spec_only()
+    commit_generations = Array(GENERATION, MAX_COMMITS).message_of("member", "coordinator").spec_only()
 
 
 @action(partition=PARTITION)
@@ -50,6 +46,7 @@ def drop_position_unless_owned(s: State, member: int) -> None:
         committed_offsets.drop_position(s, member)
 
 
+@not_local("the consumer waits for late commits, where the coordinator would hold the assignment back")
 def take_new_position(s: State, member: int) -> bool:
     """If the partition is new to a consumer, it asks for the committed offset.
 
@@ -100,6 +97,7 @@ def accepts_classic_commit(is_member: bool, generation: int, current_generation:
 
 
 @upholds("OFF-1.fenced")
+@step_of("coordinator")
 @action(member=MEMBER, generation=GENERATION)
 def coordinator_accept_commit(s: State, member: int, generation: int) -> bool:
     """The coordinator accepts the commit of a member of the current generation, unless the leader is assigning.

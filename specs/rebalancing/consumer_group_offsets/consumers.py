@@ -9,7 +9,7 @@ one.
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, action, contains, is_subset
+from logproof.specs.language import NONE, action, contains, is_subset, needs, not_local, step_of
 from logproof.specs.rebalancing.consumer_group_offsets import ablations, epochs, state
 from logproof.specs.rebalancing.consumer_group_offsets.state import (
     COMMITS,
@@ -25,6 +25,8 @@ from logproof.specs.rebalancing.consumer_group_offsets.state import (
 
 
 @upholds("GRP-1")
+@step_of("member")
+@not_local("it takes a member id that the coordinator does not know, which stands for a new UUID")
 @action(member=MEMBER, instance_id=INSTANCE)
 def consumer_start(s: State, member: int, instance_id: int) -> bool:
     """A consumer starts. It chooses a member id that is not in use, and may be configured with an instance id."""
@@ -36,6 +38,7 @@ def consumer_start(s: State, member: int, instance_id: int) -> bool:
 
 
 @upholds("GRP-1.owner")
+@step_of("member")
 @action(member=MEMBER)
 def consumer_send_heartbeat(s: State, member: int) -> bool:
     """A consumer sends a heartbeat, and ignores any response to its earlier one from now on.
@@ -57,6 +60,7 @@ def consumer_send_heartbeat(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1.owner")
+@step_of("member")
 @action(member=MEMBER)
 def consumer_handle_response(s: State, member: int) -> bool:
     """A consumer hears of its epoch and its partitions. If it is fenced or refused, it drops all, and joins again."""
@@ -76,6 +80,8 @@ def consumer_handle_response(s: State, member: int) -> bool:
 
 
 @upholds("GRP-2.moved")
+@step_of("member")
+@needs(state.MEMBERS - 1)
 @action(member=MEMBER)
 def consumer_revoke(s: State, member: int) -> bool:
     """A consumer gives up the partitions that it was told to, after it has committed their offsets."""
@@ -87,6 +93,8 @@ def consumer_revoke(s: State, member: int) -> bool:
 
 
 @upholds("GRP-2.moved")
+@step_of("member")
+@needs(SLOW_CONSUMERS)
 @action(member=MEMBER, partitions=OWNED)
 def consumer_revoke_part(s: State, member: int, partitions: int) -> bool:
     """A consumer gives up only some of them, as Java's does if it is still working on an earlier assignment."""
@@ -98,6 +106,7 @@ def consumer_revoke_part(s: State, member: int, partitions: int) -> bool:
 
 
 @upholds("GRP-1.owner")
+@step_of("member")
 @action(member=MEMBER, partitions=OWNED)
 def consumer_take(s: State, member: int, partitions: int) -> bool:
     """A consumer starts to consume partitions that it was assigned, once it has given up all others.
@@ -121,6 +130,8 @@ def consumer_take(s: State, member: int, partitions: int) -> bool:
 
 
 @upholds("GRP-1.owner")
+@step_of("member")
+@needs(SLOW_CONSUMERS)
 @action(member=MEMBER, partitions=OWNED)
 def consumer_take_early(s: State, member: int, partitions: int) -> bool:
     """A consumer takes partitions before it has given up others. Java's settles on both at once, and keeps to that."""
@@ -132,6 +143,7 @@ def consumer_take_early(s: State, member: int, partitions: int) -> bool:
 
 
 @upholds("OFF-1")
+@needs(COMMITS)
 @action(member=MEMBER, partition=PARTITION)
 def consumer_commit(s: State, member: int, partition: int) -> bool:
     """A consumer commits an offset of a partition that it owns."""
@@ -143,6 +155,8 @@ def consumer_commit(s: State, member: int, partition: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("member")
+@needs(SLOW_CONSUMERS * MAX_DISTURBANCES)
 @action(member=MEMBER)
 def consumer_give_up(s: State, member: int) -> bool:
     """A consumer has missed its poll interval, and drops all. It joins again under the same member id, as Java's does.
@@ -161,6 +175,8 @@ def consumer_give_up(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("member")
+@needs(MAX_DISTURBANCES)
 @action(member=MEMBER)
 def consumer_leave(s: State, member: int) -> bool:
     """A consumer leaves or crashes. The coordinator hears of it, or its session times out."""

@@ -17,7 +17,7 @@ Left out: which topics a member subscribes to (any change just begins an epoch);
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Bool, action, contains, insert, is_subset, remove
+from logproof.specs.language import NONE, Bool, action, contains, insert, is_subset, needs, not_local, remove, step_of
 from logproof.specs.rebalancing.consumer_group_offsets import ablations, epochs, joining, state
 from logproof.specs.rebalancing.consumer_group_offsets.state import (
     BALANCED,
@@ -42,6 +42,8 @@ def begin_epoch(s: State) -> None:
 
 
 @upholds("GRP-1", "GRP-3.unique")
+@step_of("coordinator")
+@not_local("a heartbeat has no instance id, so the coordinator reads it from its consumer's state")
 @action(member=MEMBER)
 def coordinator_add_member(s: State, member: int) -> bool:
     """The first heartbeat of a new member arrives, which begins a new epoch.
@@ -61,6 +63,7 @@ def coordinator_add_member(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("coordinator")
 @action(partition=PARTITION, member=MEMBER)
 def coordinator_assign(s: State, partition: int, member: int) -> bool:
     """The assignor chooses the member that should have a partition."""
@@ -80,6 +83,8 @@ def load_of(s: State, member: int) -> int:
 
 
 @upholds("GRP-1")
+@step_of("coordinator")
+@needs(MAX_DISTURBANCES)
 @action()
 def coordinator_begin_epoch(s: State) -> bool:
     """A subscription or a topic has changed."""
@@ -91,6 +96,8 @@ def coordinator_begin_epoch(s: State) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("coordinator")
+@needs(MAX_DISTURBANCES)
 @action(partitions=OWNED)
 def coordinator_notice_topics(s: State, partitions: int) -> bool:
     """The subscribed topics have other partitions than the assignor has assigned, which begins a new epoch."""
@@ -100,6 +107,7 @@ def coordinator_notice_topics(s: State, partitions: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("coordinator")
 @action(partitions=OWNED)
 def coordinator_omit(s: State, partitions: int) -> bool:
     """The assignor leaves some partitions out, such as those of topics to which nobody subscribes."""
@@ -114,6 +122,8 @@ def coordinator_omit(s: State, partitions: int) -> bool:
 
 
 @upholds("GRP-2.moved")
+@step_of("coordinator")
+@needs(BATCHING)
 @action(member=MEMBER, partitions=OWNED)
 def coordinator_drop_topics(s: State, member: int, partitions: int) -> bool:
     """While the assignor waits, a member's target loses the partitions to which it no longer subscribes."""
@@ -126,6 +136,9 @@ def coordinator_drop_topics(s: State, member: int, partitions: int) -> bool:
 
 
 @upholds("GRP-1")
+@step_of("coordinator")
+@not_local("it reads another node only to decide whether the step counts as a disturbance")
+@needs(MAX_DISTURBANCES)
 @action(member=MEMBER)
 def coordinator_fence(s: State, member: int) -> bool:
     """A member leaves, or its session or its rebalance times out. The consumer hears of it by its next heartbeat."""
@@ -158,6 +171,8 @@ def forget_member(s: State, member: int) -> None:
 
 
 @upholds("GRP-1.owner", "GRP-1.fenced", "GRP-2.moved", kind="GRP-2.moved")
+@step_of("coordinator")
+@not_local("a heartbeat has no instance id, so the coordinator reads it from its consumer's state")
 @action(member=MEMBER)
 def coordinator_handle_heartbeat(s: State, member: int) -> bool:
     """A heartbeat arrives, unless the assignor runs. The member gets all that it can, or hears that it is refused."""
@@ -181,6 +196,8 @@ def coordinator_handle_heartbeat(s: State, member: int) -> bool:
 
 
 @upholds("GRP-1.owner", "GRP-1.fenced", "GRP-2.moved")
+@step_of("coordinator")
+@needs(DELAYS)
 @action(member=MEMBER, assigned=OWNED, revoking=OWNED, advances=Bool(), ends_previous_epoch=Bool())
 def coordinator_accept_heartbeat(  # noqa: PLR0913, PLR0917 - the parameters of an action
     s: State, member: int, assigned: int, revoking: int, advances: bool, ends_previous_epoch: bool
@@ -423,6 +440,7 @@ def may_commit(s: State, member: int, epoch: int, partition: int) -> bool:
 
 
 @upholds("OFF-1")
+@needs(state.COMMITS)
 @action(member=MEMBER)
 def coordinator_handle_commit(s: State, member: int) -> bool:
     """A commit arrives or is lost, so it is no longer in flight.

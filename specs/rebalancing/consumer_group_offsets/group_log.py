@@ -24,6 +24,8 @@ from logproof.specs.language import (
     bound,
     contains,
     is_subset,
+    needs,
+    step_of,
 )
 from logproof.specs.rebalancing.consumer_group_offsets import ablations, sessions, state
 from logproof.specs.rebalancing.consumer_group_offsets.state import (
@@ -66,12 +68,12 @@ class GroupLog(Record):
 class State(sessions.State):
     """The group, and its log."""
 
-    log = Nested(GroupLog)
-    replicated = Nested(GroupLog)
+    log = Nested(GroupLog).state_of("coordinator").spec_only()
+    replicated = Nested(GroupLog).state_of("coordinator").spec_only()
     """With unreplicated=1, what the followers have of the log."""
-    is_ahead = Bool()
+    is_ahead = Bool().state_of("coordinator").spec_only()
     """The coordinator has written records that the followers lack."""
-    is_held = Array(Bool(), MEMBER)
+    is_held = Array(Bool(), MEMBER).message_of("member[self]", "coordinator").spec_only()
     """The response to a consumer waits for these records."""
 
 
@@ -122,6 +124,8 @@ def is_unknown_to_followers(s: State, member: int) -> bool:
 
 
 @upholds("GRP-4")
+@step_of("coordinator")
+@needs(UNREPLICATED)
 @action()
 def log_replicate_group(s: State) -> bool:
     """The followers have all records of the group, so the high watermark passes them."""
@@ -144,6 +148,7 @@ def lose_unreplicated_records(s: State) -> None:
 
 
 @upholds("GRP-4")
+@step_of("coordinator")
 @action()
 def coordinator_fail_over(s: State) -> bool:
     """A follower becomes the coordinator, and has the group that is in its log."""

@@ -5,7 +5,7 @@ docstring begins with the id of a guarantee is a property; docs/reference/guaran
 process, and a *member* is the coordinator's entry for it. The *target* is the assignor's result.
 """
 
-from logproof.specs.language import NONE, contains, is_subset
+from logproof.specs.language import NONE, contains, is_subset, needs
 from logproof.specs.rebalancing.consumer_group_offsets import coordinator, joining, state
 from logproof.specs.rebalancing.consumer_group_offsets.state import MEMBERS, PARTITIONS, State
 
@@ -260,6 +260,7 @@ def partition_is_given_back(s: State) -> bool:
     )
 
 
+@needs(state.MAX_SIZE)
 def member_returns_to_a_full_group(s: State) -> bool:
     """A static member is back, and the group has as many members as it may have."""
     return joining.is_full(s) and any(joining.is_returning(s, m) and s.heartbeats[m].is_sent for m in range(MEMBERS))
@@ -276,16 +277,19 @@ def fenced_consumer_lingers(s: State) -> bool:
     )
 
 
+@needs(state.MAX_SIZE)
 def full_group_refuses_a_consumer(s: State) -> bool:
     """The group is full, and a consumer hears that it may not join."""
     return joining.is_full(s) and any(s.responses[m].kind == state.REFUSED for m in range(MEMBERS))
 
 
+@needs(state.INSTANCES)
 def second_process_is_refused(s: State) -> bool:
     """A consumer hears that it may not join, since another member has its instance id."""
     return any(s.responses[m].kind == state.REFUSED and joining.is_instance_in_use(s, m) for m in range(MEMBERS))
 
 
+@needs(state.LATE_NAMES)
 def topic_is_unknown(s: State) -> bool:
     """A consumer has taken some of its partitions, and can't resolve the topic ids of the others yet.
 
@@ -294,6 +298,7 @@ def topic_is_unknown(s: State) -> bool:
     return PARTITIONS == 1 or any(s.consumers[m].unnamed != 0 for m in range(MEMBERS))
 
 
+@needs(state.COMMITS)
 def commit_is_late(s: State) -> bool:
     """A commit is under way whose partition has another owner by now."""
     return any(s.commits[m].is_late for m in range(MEMBERS))

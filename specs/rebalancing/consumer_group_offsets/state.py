@@ -108,27 +108,27 @@ class Commit(Record):
 class State(Record):
     """The group: who should have each partition, who has it, and what consumers think."""
 
-    epoch = EPOCH
-    joined = SetOf(MEMBER)
-    target = Array(Maybe(MEMBER), PARTITION)
+    epoch = EPOCH.state_of("coordinator")
+    joined = SetOf(MEMBER).state_of("coordinator")
+    target = Array(Maybe(MEMBER), PARTITION).state_of("coordinator")
     """The member that should have each partition."""
-    unassigned = OWNED
+    unassigned = OWNED.state_of("coordinator")
     """The partitions for which the assignor has yet to choose a member in this epoch."""
-    away = SetOf(MEMBER)
+    away = SetOf(MEMBER).state_of("coordinator")
     """The static members that have said that they stop for a while. They keep their partitions, but have no epoch."""
-    members = Array(Member, MEMBER)
+    members = Array(Member, MEMBER).state_of("coordinator")
     """A partition is in `assigned | pending_revocation` of at most one member.
 
     So when the target moves a partition from A to B, the coordinator first tells A to give it up. B can get it only
     after a heartbeat of A no longer names it, or A has left or was fenced.
     """
-    consumers = Array(Consumer, MEMBER)
-    heartbeats = Array(Heartbeat, MEMBER)
-    responses = Array(Response, MEMBER)
-    commits = Array(Commit, MEMBER)
-    last_target_epoch = EPOCH
+    consumers = Array(Consumer, MEMBER).state_of("member[self]")
+    heartbeats = Array(Heartbeat, MEMBER).message_of("member[self]", "coordinator")
+    responses = Array(Response, MEMBER).message_of("member[self]", "coordinator")
+    commits = Array(Commit, MEMBER).message_of("member[self]", "coordinator")
+    last_target_epoch = EPOCH.state_of("coordinator").spec_only()
     """While the assignor waits for its interval, the epoch of its last target, which still counts. Otherwise 0."""
-    disturbances = Int(0, MAX_DISTURBANCES)
+    disturbances = Int(0, MAX_DISTURBANCES).counter()
     """How often something has happened that makes partitions move. After the last time, all must settle."""
 
 

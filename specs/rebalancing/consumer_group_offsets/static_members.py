@@ -7,12 +7,15 @@ Source: KIP-848; consumerGroupStaticMemberGroupLeave and replaceMember of Apache
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import action, contains, insert
+from logproof.specs.language import action, contains, insert, needs, not_local, step_of
 from logproof.specs.rebalancing.consumer_group_offsets import coordinator, joining
-from logproof.specs.rebalancing.consumer_group_offsets.state import MEMBER, PARTITIONS, State
+from logproof.specs.rebalancing.consumer_group_offsets.state import INSTANCES, MEMBER, PARTITIONS, State
 
 
 @upholds("GRP-3.back")
+@step_of("coordinator")
+@not_local("a leave is no message, so the coordinator reads that its consumer has stopped")
+@needs(INSTANCES)
 @action(member=MEMBER)
 def coordinator_release_member(s: State, member: int) -> bool:
     """A static member has said that it stops for a while. It keeps its partitions until its session times out."""
@@ -27,6 +30,9 @@ def coordinator_release_member(s: State, member: int) -> bool:
 
 
 @upholds("GRP-3.back")
+@step_of("coordinator")
+@not_local("a heartbeat has no instance id, so the coordinator reads it from its consumer's state")
+@needs(INSTANCES)
 @action(member=MEMBER, old=MEMBER)
 def coordinator_replace_member(s: State, member: int, old: int) -> bool:
     """A static member is back, and takes the place of the member that it was, without a new epoch."""

@@ -6,7 +6,7 @@ Source: ConsumerGroup.validateOffsetCommit of Apache Kafka; KIP-1251.
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Array, action, bound, contains, insert
+from logproof.specs.language import NONE, Array, action, bound, contains, insert, not_local, step_of
 from logproof.specs.offsets.group_offsets.state import MAX_COMMITS
 from logproof.specs.rebalancing import committed_offsets
 from logproof.specs.rebalancing.committed_offsets import READING
@@ -25,24 +25,8 @@ FIRST_EPOCH = bound("first_epoch", 0, low=0, high=1, doc="the epoch of a new gro
 class State(group_log.State, committed_offsets.State):
     """The group, its log, and the offsets of one of its partitions. `commits` stays empty: `offsets` has them."""
 
-    partition = PARTITION
-    commit_epochs = Array(EPOCH, MAX_COMMITS)
-
-
-HISTORY = (
-    "last_target_epoch",
-    "disturbances",
-    "ended_sessions",
-    "log",
-    "replicated",
-    "is_ahead",
-    "is_held",
-    "offsets",
-    "handover",
-    "partition",
-    "commit_epochs",
-)
-"""The fields at the end of the state that a journal does not write. The spec keeps them by itself."""
+    partition = PARTITION.read_by("member", "coordinator").spec_only()
+    commit_epochs = Array(EPOCH, MAX_COMMITS).message_of("member", "coordinator").spec_only()
 
 
 @action(partition=PARTITION)
@@ -74,6 +58,7 @@ def has_fresh_id(s: State, member: int) -> bool:
     return not committed_offsets.has_commit_in_flight(s, member)
 
 
+@not_local("the consumer waits for late commits, where the coordinator would hold the assignment back")
 def take_position(s: State, member: int, partitions: int) -> bool:
     """It asks for their committed offsets."""
     return not contains(partitions, s.partition) or committed_offsets.take_position(s, member)
@@ -95,6 +80,7 @@ def note_commit_epoch(s: State, member: int) -> None:
 
 
 @upholds("OFF-1.fenced")
+@step_of("coordinator")
 @action(member=MEMBER, epoch=EPOCH, partition=PARTITION)
 def coordinator_accept_commit(s: State, member: int, epoch: int, partition: int) -> bool:
     """The coordinator accepts the commit of a partition that the member has had since the epoch of the commit.
@@ -105,6 +91,7 @@ def coordinator_accept_commit(s: State, member: int, epoch: int, partition: int)
 
 
 @upholds("OFF-1")
+@step_of("coordinator")
 @action(member=MEMBER, epoch=EPOCH, partitions=OWNED)
 def coordinator_refuse_stale_commit(s: State, member: int, epoch: int, partitions: int) -> bool:
     """The coordinator refuses a commit with STALE_MEMBER_EPOCH, since it can't accept one of the partitions."""

@@ -3,7 +3,7 @@
 Source: AsyncKafkaConsumer.poll, commitSync and processBackgroundEvents of Apache Kafka 4.4; KIP-447.
 """
 
-from logproof.specs.language import NONE, Maybe, action, append, contains, insert, remove, take
+from logproof.specs.language import NONE, Maybe, action, append, contains, insert, needs, remove, take
 from logproof.specs.rebalancing.consumer_threads import ablations, background, coordinator
 from logproof.specs.rebalancing.consumer_threads.state import (
     AUTOMATIC,
@@ -13,6 +13,7 @@ from logproof.specs.rebalancing.consumer_threads.state import (
     EXCEPTIONS,
     EXPLICIT,
     LISTENER,
+    MAX_FAULTS,
     MEMBER,
     PARTITION,
     PARTITIONS,
@@ -112,6 +113,7 @@ def is_in_listener(c: Consumer) -> bool:
     return LISTENER == 1 and c.stage == Stage.POLLING and c.callback != Callback.NOTHING
 
 
+@needs(EXCEPTIONS * LISTENER)
 @action(member=MEMBER)
 def app_fail_callback(s: State, member: int) -> bool:
     """The listener throws, and so will the poll. After onPartitionsLost, that makes no difference to the member."""
@@ -123,6 +125,7 @@ def app_fail_callback(s: State, member: int) -> bool:
     return True
 
 
+@needs(LISTENER)
 @action(member=MEMBER, p=PARTITION)
 def app_ask_position(s: State, member: int, p: int) -> bool:
     """A listener calls position()."""
@@ -157,6 +160,7 @@ def app_process(s: State, member: int) -> bool:
     return True
 
 
+@needs(3 - RECIPE)
 @action(member=MEMBER)
 def app_commit(s: State, member: int) -> bool:
     """A commit at its place in the recipe, in any method of a listener, or in close(), which calls the listener."""
@@ -172,6 +176,7 @@ def app_commit(s: State, member: int) -> bool:
     return True
 
 
+@needs(WAKEUPS * (3 - RECIPE))
 @action(member=MEMBER)
 def app_stop_waiting(s: State, member: int) -> bool:
     """The call was commitAsync(), or wakeup() ends it. A record that waited for the commit is dropped."""
@@ -182,6 +187,7 @@ def app_stop_waiting(s: State, member: int) -> bool:
     return True
 
 
+@needs((RECIPE * (RECIPE - 1)) * (RECIPE - 2))
 @action(member=MEMBER)
 def app_take_metadata(s: State, member: int) -> bool:
     """groupMetadata(), unless the application has called it before its poll."""
@@ -194,6 +200,7 @@ def app_take_metadata(s: State, member: int) -> bool:
     return True
 
 
+@needs((RECIPE * (RECIPE - 1)) * (RECIPE - 2))
 @action(member=MEMBER)
 def app_send_offset(s: State, member: int) -> bool:
     """sendOffsetsToTransaction(). If that is refused, the application aborts, and goes back to the committed offset."""
@@ -211,6 +218,7 @@ def app_send_offset(s: State, member: int) -> bool:
     return True
 
 
+@needs((RECIPE * (RECIPE - 1)) * (RECIPE - 2))
 @action(member=MEMBER)
 def app_commit_transaction(s: State, member: int) -> bool:
     """The output becomes visible, whether the transaction has an offset or not."""
@@ -224,6 +232,7 @@ def app_commit_transaction(s: State, member: int) -> bool:
     return True
 
 
+@needs(MAX_FAULTS)
 @action(member=MEMBER)
 def app_stop(s: State, member: int) -> bool:
     """The consumer closes, or its process dies. An open transaction is aborted."""
@@ -234,6 +243,7 @@ def app_stop(s: State, member: int) -> bool:
     return coordinator.count_fault(s)
 
 
+@needs(STATIC * MAX_FAULTS)
 @action(member=MEMBER)
 def app_restart(s: State, member: int) -> bool:
     """A static member's process ends, and its next one joins. The coordinator keeps its epoch and its partitions."""

@@ -4,7 +4,7 @@ Source: AbstractMembershipManager, ConsumerMembershipManager, CommitRequestManag
 Apache Kafka 4.4.
 """
 
-from logproof.specs.language import NONE, Bool, Maybe, action, append, contains, insert, is_subset, remove, take
+from logproof.specs.language import NONE, Bool, Maybe, action, append, contains, insert, is_subset, needs, remove, take
 from logproof.specs.rebalancing.consumer_threads import ablations, coordinator
 from logproof.specs.rebalancing.consumer_threads.state import (
     AUTOMATIC,
@@ -12,6 +12,7 @@ from logproof.specs.rebalancing.consumer_threads.state import (
     EXPLICIT,
     LATE_OFFSETS,
     LISTENER,
+    MAX_FAULTS,
     MEMBER,
     MEMBERS,
     PARTITION,
@@ -77,6 +78,7 @@ def thread_handle_response(s: State, member: int) -> bool:
     return True
 
 
+@needs(MAX_FAULTS)
 @action(member=MEMBER, is_removed=Bool())
 def thread_leave(s: State, member: int, is_removed: bool) -> bool:
     """max.poll.interval.ms passes. The coordinator keeps a static member, and one whose request is lost."""
@@ -133,6 +135,7 @@ def keep_only(c: Consumer, kept: int) -> None:
 # ------------------------------------------------------------------------------------------------------- reconciliation
 
 
+@needs(RECIPE)
 @action(member=MEMBER)
 def thread_reconcile(s: State, member: int) -> bool:
     """Outside a poll, a reconciliation begins only if it needs no revocation and no commit."""
@@ -254,6 +257,7 @@ def is_commit_accepted(s: State, member: int) -> bool:
     )
 
 
+@needs(3 - RECIPE)
 @action(member=MEMBER, is_answered=Bool())
 def thread_send_commit(s: State, member: int, is_answered: bool) -> bool:
     """The request has the epoch of this moment, which may be that of a retry. Without a response, the commit fails."""
@@ -295,6 +299,7 @@ def thread_fetch_offset(s: State, member: int, p: int) -> bool:
     return LATE_OFFSETS == 1 or thread_handle_offset(s, member, p, False)
 
 
+@needs(LATE_OFFSETS)
 @action(member=MEMBER, p=PARTITION, is_lost=Bool())
 def thread_handle_offset(s: State, member: int, p: int, is_lost: bool) -> bool:
     """The offset becomes the position of a partition that has none. After a lost response, the member asks again."""

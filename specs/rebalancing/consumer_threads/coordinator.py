@@ -5,7 +5,7 @@ A request arrives when it is sent. The response to a heartbeat may be late or lo
 Source: GroupMetadataManager.consumerGroupHeartbeat and ConsumerGroup.validateOffsetCommit of Apache Kafka 4.4.
 """
 
-from logproof.specs.language import NONE, action, contains, insert
+from logproof.specs.language import NONE, action, contains, insert, needs
 from logproof.specs.rebalancing.consumer_threads.state import (
     MAX_EPOCH,
     MAX_FAULTS,
@@ -94,6 +94,7 @@ def count_fault(s: State) -> bool:
     return True
 
 
+@needs(MAX_FAULTS)
 @action(member=MEMBER)
 def session_end(s: State, member: int) -> bool:
     """The coordinator removes a member, which hears of it by its next heartbeat."""

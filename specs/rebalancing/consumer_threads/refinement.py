@@ -237,7 +237,6 @@ SPEC = replace(
     auxiliary_invariants=(),
     refines=(Refinement(members_alone.SPEC, as_members, UPPER_BOUNDS),),
     may_be_vacuous=tuple(WITH_HISTORY[step] for step in spec.SPEC.may_be_vacuous),
-    vacuous_if_zero=tuple((WITH_HISTORY[step], bound) for step, bound in spec.SPEC.vacuous_if_zero),
     variants=tuple(redeclare(flag, EXPECTATIONS) for flag in spec.SPEC.ablations),
     defaults={"members": 1, "recipe": COMMITS_FIRST},
 )

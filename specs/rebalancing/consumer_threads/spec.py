@@ -74,23 +74,6 @@ SPEC = Spec(
     auxiliary_invariants=inductive_invariant.CONJUNCTS,
     reachable=(properties.all_is_committed,),
     may_be_vacuous=(background.thread_retry_overtaken_commit,),
-    vacuous_if_zero=(
-        (background.thread_handle_offset, state.LATE_OFFSETS),
-        (application.app_fail_callback, state.EXCEPTIONS * state.LISTENER),
-        (application.app_restart, state.STATIC * state.MAX_FAULTS),
-        (background.thread_leave, state.MAX_FAULTS),
-        (coordinator.session_end, state.MAX_FAULTS),
-        (application.app_stop, state.MAX_FAULTS),
-        (application.app_ask_position, state.LISTENER),
-        (background.thread_reconcile, state.RECIPE),
-        (application.app_stop_waiting, state.WAKEUPS * (3 - state.RECIPE)),
-        (application.app_commit, 3 - state.RECIPE),
-        (background.thread_send_commit, 3 - state.RECIPE),
-        *(
-            (step, state.RECIPE * (state.RECIPE - 1) * (state.RECIPE - 2))
-            for step in (application.app_take_metadata, application.app_send_offset, application.app_commit_transaction)
-        ),
-    ),
     variants=(
         Variant(
             "rejoined_worker",

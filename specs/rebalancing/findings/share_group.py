@@ -35,6 +35,7 @@ from logproof.specs.language import (
     ablation,
     action,
     bound,
+    needs,
 )
 
 BROKERS = bound("brokers", 2, low=2, high=4, doc="brokers that may lead the partition")
@@ -179,6 +180,7 @@ def forget(s: State, broker: int) -> None:
 # ------------------------------------------------------------------------------------------------------ the coordinator
 
 
+@needs(LOADS)
 @action()
 def elect_coordinator(s: State) -> bool:
     """The log of the group's state gets another leader, whose coordinator has read nothing yet."""
@@ -191,6 +193,7 @@ def elect_coordinator(s: State) -> bool:
     return True
 
 
+@needs(LOADS)
 @action()
 def load_next(s: State) -> bool:
     """The coordinator reads the next record of its log."""
@@ -322,6 +325,7 @@ def next_leader_knows_the_acknowledgement(s: State) -> bool:
     )
 
 
+@needs(LOADS)
 def leader_waits_for_the_coordinator(s: State) -> bool:
     """A leader needs the group's state, which the coordinator is still loading."""
     return not has_loaded(s) and any(
@@ -352,6 +356,5 @@ SPEC = Spec(
         next_leader_knows_the_acknowledgement,
         leader_waits_for_the_coordinator,
     ),
-    vacuous_if_zero=((elect_coordinator, LOADS), (load_next, LOADS), (leader_waits_for_the_coordinator, LOADS)),
     columns="brokers",
 )

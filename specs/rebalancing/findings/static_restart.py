@@ -31,6 +31,7 @@ from logproof.specs.language import (
     contains,
     insert,
     is_subset,
+    needs,
     remove,
 )
 
@@ -136,6 +137,7 @@ def take_assignment(s: State, member: int) -> bool:
     return True
 
 
+@needs(MAX_RESTARTS)
 @action(member=MEMBER)
 def restart(s: State, member: int) -> bool:
     """A new process takes the place of a member. In a stable group, it gets the assignment of the old one."""
@@ -196,6 +198,5 @@ SPEC = Spec(
     actions=(join, assign, take_assignment, restart),
     invariants=(settled_group_has_all_partitions, one_owner),
     reachable=(partition_is_withheld,),
-    vacuous_if_zero=((restart, MAX_RESTARTS),),
     columns="members",
 )

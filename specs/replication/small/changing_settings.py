@@ -233,6 +233,5 @@ SPEC = replace(
     state=State,
     actions=(*(REPLACED.get(step, step) for step in protocol.SPEC.actions), change_min_isr, disable_elr, enable_elr),
     invariants=tuple(invariant for invariant in protocol.SPEC.invariants if invariant not in FOR_FIXED_SETTINGS),
-    vacuous_if_zero=tuple((REPLACED.get(step, step), bound) for step, bound in protocol.SPEC.vacuous_if_zero),
     history_variables=HistoryVariables(StateWithHistory, UPDATES),
 )

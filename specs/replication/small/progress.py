@@ -100,10 +100,5 @@ SPEC = replace(
         Eventually("isr_grows_back", isr_is_full, FAIRNESS),
     ),
     variants=tuple(redeclare(flag, {}) for flag in protocol.SPEC.ablations),
-    vacuous_if_zero=tuple(
-        (REPLACED.get(what.__name__, what), bound)
-        for what, bound in protocol.SPEC.vacuous_if_zero
-        if what in protocol.SPEC.actions
-    ),
     defaults={"max_leader_epoch": 1, "max_fences": 1, "max_clean_restarts": 0, "max_reassignments": 0},
 )

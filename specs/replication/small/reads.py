@@ -122,9 +122,6 @@ SPEC = replace(
     reachable=(follower_read_is_stale,),
     refines=(),
     variants=tuple(redeclare(flag, {}) for flag in protocol.SPEC.ablations),
-    vacuous_if_zero=tuple(
-        (what, bound) for what, bound in protocol.SPEC.vacuous_if_zero if what in protocol.SPEC.actions
-    ),
     defaults={
         "max_lossy_restarts": 0,
         "max_clean_restarts": 0,

@@ -29,7 +29,6 @@ from logproof.specs.replication.whole_replication import (
 )
 from logproof.specs.replication.whole_replication.state import State
 
-LEFT_OUT = reassignment.controller_readd_replica, broker.broker_restart
 leader_completeness = for_clauses("REP-9.rest", properties.leader_completeness)
 no_acknowledged_record_lost = for_clauses("REP-9.rest", properties.no_acknowledged_record_lost)
 acknowledged_records_are_final = for_clauses("REP-9.only", conditional_properties.acknowledged_records_are_final)
@@ -54,7 +53,7 @@ SPEC = replace(
     name="unclean_election",
     doc="ISR replication with unclean leader elections: what they may lose, and what stays safe.",
     actions=(
-        *(a for a in messages.SPEC.actions if a not in LEFT_OUT),
+        *(a for a in messages.SPEC.actions if a not in (reassignment.controller_readd_replica, broker.broker_restart)),
         controller.controller_elect_uncleanly,
     ),
     invariants=(
@@ -73,9 +72,4 @@ SPEC = replace(
     reachable=(acknowledged_record_is_lost,),
     refines=(),
     variants=tuple(keep(flag) for flag in messages.SPEC.ablations if flag.name != "outdated_leader_counts"),
-    vacuous_if_zero=tuple(
-        (what, bound)
-        for what, bound in messages.SPEC.vacuous_if_zero
-        if what not in (*LEFT_OUT, *messages.SPEC.reachable)
-    ),
 )

@@ -9,8 +9,9 @@ org.apache.kafka.image.loader.MetadataLoader of Apache Kafka.
 """
 
 from logproof.specs.catalogue.action_clauses import upholds, upholds_as
-from logproof.specs.language import Bool, Expect, ablation, action
+from logproof.specs.language import Bool, Expect, ablation, action, needs, step_of
 from logproof.specs.replication.whole_replication import ablations, controller, state
+from logproof.specs.replication.whole_replication.roles import ESSENTIAL
 from logproof.specs.replication.whole_replication.state import OFFSET, REPLICA, State
 
 ONE_LEADER = {"max_leader_epoch": 0, "max_reassignments": 0}
@@ -25,6 +26,8 @@ LEADS_BEFORE_REGISTRATION = ablation(
 
 
 @upholds("REP-1", "REP-7", followers="REP-3", high_watermark="REP-2", entries="REP-4", log_end_offset="REP-4")
+@step_of("broker")
+@ESSENTIAL
 @action(replica=REPLICA, partition_epoch=state.PARTITION_EPOCH)
 def broker_read_metadata(s: State, replica: int, partition_epoch: int) -> bool:
     """A broker reads the metadata log up to some record, at any time, and sees only the last of the changes.
@@ -60,6 +63,8 @@ def broker_read_metadata(s: State, replica: int, partition_epoch: int) -> bool:
 
 
 @upholds("REP-1")
+@step_of("broker")
+@needs(state.SLOW_RESTARTS, state.MAX_LOSSY_RESTARTS + state.MAX_CLEAN_RESTARTS)
 @action(replica=REPLICA, is_unclean=Bool())
 def broker_request_registration(s: State, replica: int, is_unclean: bool) -> bool:
     """A broker has stopped and started again, at any time. The controller may still take it for the leader.
@@ -77,6 +82,8 @@ def broker_request_registration(s: State, replica: int, is_unclean: bool) -> boo
 
 
 @upholds("REP-1", followers="REP-3", high_watermark="REP-2", entries="REP-4", log_end_offset="REP-4")
+@step_of("broker")
+@needs(state.SLOW_RESTARTS, state.MAX_LOSSY_RESTARTS + state.MAX_CLEAN_RESTARTS, state.MAX_FENCES)
 @action(replica=REPLICA, kept=OFFSET)
 def broker_resume(s: State, replica: int, kept: int) -> bool:
     """A broker has its new broker epoch. Only now does it open what is left of its log, and read the metadata log.
@@ -100,6 +107,9 @@ def broker_resume(s: State, replica: int, kept: int) -> bool:
 
 
 @upholds_as(broker_resume)
+@step_of("broker", "controller")
+@needs(state.MAX_FENCES, state.MAX_CLEAN_RESTARTS)
+@ESSENTIAL
 @action(replica=REPLICA)
 def broker_restart(s: State, replica: int) -> bool:
     """All steps of a clean restart: the broker flushed its log before, so the replica has lost nothing."""
@@ -110,6 +120,9 @@ def broker_restart(s: State, replica: int) -> bool:
 
 
 @upholds_as(broker_resume)
+@step_of("broker", "controller")
+@needs(state.MAX_FENCES, state.MAX_LOSSY_RESTARTS)
+@ESSENTIAL
 @action(replica=REPLICA, kept=OFFSET)
 def broker_restart_uncleanly(s: State, replica: int, kept: int) -> bool:
     """All steps of an unclean restart: the log has lost some, all or none of the records that were not flushed."""

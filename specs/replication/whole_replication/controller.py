@@ -13,8 +13,21 @@ shutdown, heartbeats (a broker may be fenced at any time), requests that add mor
 """
 
 from logproof.specs.catalogue.action_clauses import upholds, upholds_as
-from logproof.specs.language import NONE, Expect, Maybe, ablation, action, contains, count, insert, remove
+from logproof.specs.language import (
+    NONE,
+    Expect,
+    Maybe,
+    ablation,
+    action,
+    contains,
+    count,
+    insert,
+    needs,
+    remove,
+    step_of,
+)
 from logproof.specs.replication.whole_replication import ablations, state
+from logproof.specs.replication.whole_replication.roles import ESSENTIAL, OTHER_CHOICE, UNCLEAN
 from logproof.specs.replication.whole_replication.state import (
     LOG_SIZE,
     MAX_FENCES,
@@ -72,6 +85,8 @@ def candidates(s: State, isr: int, fenced: int) -> int:
 
 
 @upholds("REP-7", leader="REP-1", isr="REP-3", partition_epoch="REP-5")
+@step_of("controller")
+@ESSENTIAL
 @action(leader=REPLICA)
 def controller_elect_leader(s: State, leader: int) -> bool:
     """The first election or a preferred one: another member of the ISR becomes leader, though no broker failed."""
@@ -85,6 +100,9 @@ def controller_elect_leader(s: State, leader: int) -> bool:
 
 
 @upholds("REP-1", "REP-5.fenced", isr="REP-3", elr="REP-6.loss", leader_epoch="REP-7", partition_epoch="REP-5")
+@step_of("controller")
+@needs(MAX_FENCES)
+@ESSENTIAL
 @action(replica=REPLICA, successor=Maybe(REPLICA))
 def controller_fence(s: State, replica: int, successor: int) -> bool:
     """A broker's heartbeats stop, because it is down, slow or cut off. It leaves the ISR, even as the last member.
@@ -119,6 +137,9 @@ def controller_fence(s: State, replica: int, successor: int) -> bool:
 
 
 @upholds_as(controller_fence)
+@step_of("controller")
+@needs(state.RARE_CHOICES, MAX_FENCES, MAX_LEADER_EPOCH)
+@OTHER_CHOICE
 @action(replica=REPLICA)
 def controller_fence_in_new_epoch(s: State, replica: int) -> bool:
     """A follower leaves the ISR since it is fenced, and the leader gets a new leader epoch, as before KAFKA-15021."""
@@ -135,6 +156,9 @@ def controller_fence_in_new_epoch(s: State, replica: int) -> bool:
 
 
 @upholds("REP-1", "REP-6.loss", isr="REP-3", leader_epoch="REP-7", partition_epoch="REP-5")
+@step_of("controller")
+@needs(MAX_FENCES)
+@ESSENTIAL
 @action(replica=REPLICA)
 def controller_unfence(s: State, replica: int) -> bool:
     """A broker's heartbeats arrive again, from the same session or from a new one.
@@ -157,6 +181,10 @@ def controller_unfence(s: State, replica: int) -> bool:
 
 
 @upholds("REP-9", leader_epoch="REP-7", partition_epoch="REP-5")
+@step_of("controller")
+@needs(MAX_FENCES, state.MAX_LOSSY_RESTARTS, state.MAX_PARTITION_EPOCH - 2)
+@ESSENTIAL
+@UNCLEAN
 @action(leader=REPLICA)
 def controller_elect_uncleanly(s: State, leader: int) -> bool:
     """The controller elects a replica that may lack acknowledged records, because no better one is alive.
@@ -229,6 +257,8 @@ def register_uncleanly(s: State, replica: int) -> bool:
 
 
 @upholds("REP-1", isr="REP-3", elr="REP-6.loss")
+@step_of("controller")
+@needs(state.SLOW_RESTARTS, state.MAX_LOSSY_RESTARTS + state.MAX_CLEAN_RESTARTS, MAX_FENCES)
 @action(replica=REPLICA)
 def controller_register_broker(s: State, replica: int) -> bool:
     """The controller accepts the registration of a broker that has restarted, once its last session has ended."""
@@ -263,6 +293,8 @@ def is_eligible_isr(s: State, leader: int) -> bool:
 
 
 @upholds("REP-5.isr", "REP-5.fenced", isr="REP-3", elr="REP-6.loss", leader_epoch="REP-7")
+@step_of("controller")
+@ESSENTIAL
 @action(leader=REPLICA)
 def controller_alter_partition(s: State, leader: int) -> bool:
     """The controller accepts or refuses a leader's request to change the ISR.
@@ -294,6 +326,9 @@ def controller_alter_partition(s: State, leader: int) -> bool:
 
 
 @upholds_as(controller_alter_partition)
+@step_of("controller")
+@needs(state.RARE_CHOICES, MAX_LEADER_EPOCH)
+@OTHER_CHOICE
 @action(leader=REPLICA)
 def controller_shrink_isr_in_new_epoch(s: State, leader: int) -> bool:
     """The controller accepts a smaller ISR, and gives the leader a new leader epoch, as before KAFKA-15021."""
@@ -312,6 +347,9 @@ def controller_shrink_isr_in_new_epoch(s: State, leader: int) -> bool:
 
 
 @upholds_as(controller_alter_partition)
+@step_of("controller")
+@needs(state.RARE_CHOICES)
+@OTHER_CHOICE
 @action(leader=REPLICA)
 def controller_refuse_isr_change(s: State, leader: int) -> bool:
     """The controller refuses a request for any reason of its own, such as a follower that is about to shut down."""

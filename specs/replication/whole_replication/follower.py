@@ -8,13 +8,16 @@ Left out: fetches of offsets from which retention or compaction has removed reco
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import action
+from logproof.specs.language import action, step_of
 from logproof.specs.replication.replica_log import epoch_before, first_offset_above_epoch, last_epoch
 from logproof.specs.replication.whole_replication import ablations, state
+from logproof.specs.replication.whole_replication.roles import ESSENTIAL, OTHER_CHOICE
 from logproof.specs.replication.whole_replication.state import LOG_SIZE, OFFSET, REPLICA, State
 
 
 @upholds("REP-4")
+@step_of("broker")
+@ESSENTIAL
 @action(follower=REPLICA)
 def follower_fetch(s: State, follower: int) -> bool:
     """A follower asks for the record at its log end offset, and sends the epoch of its last record.
@@ -35,6 +38,8 @@ def follower_fetch(s: State, follower: int) -> bool:
 
 
 @upholds("REP-1")
+@step_of("environment")
+@ESSENTIAL
 @action(follower=REPLICA)
 def fetch_is_lost(s: State, follower: int) -> bool:
     """The connection breaks, the leader refuses the fetch, or the follower ignores the response."""
@@ -71,6 +76,8 @@ def truncation_offset(fetch: state.Fetch, log: state.Replica) -> int:
 
 
 @upholds("REP-4", "LOG-3.epoch", "LOG-3.agree", high_watermark="REP-2")
+@step_of("broker")
+@ESSENTIAL
 @action(follower=REPLICA)
 def follower_take_response(s: State, follower: int) -> bool:
     """A follower appends the records and adopts the leader's high watermark, or it truncates its diverging log.
@@ -110,6 +117,8 @@ def is_other_high_watermark(fetch: state.Fetch, log: state.Replica, log_end_offs
 
 
 @upholds("REP-2", "REP-4", entries="REP-4", log_end_offset="REP-4")
+@step_of("broker")
+@OTHER_CHOICE
 @action(follower=REPLICA, high_watermark=OFFSET)
 def follower_append_with_other_high_watermark(s: State, follower: int, high_watermark: int) -> bool:
     """A follower appends the records, but takes less than the leader's high watermark, or keeps its own higher one.

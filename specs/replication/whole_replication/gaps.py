@@ -13,11 +13,12 @@ Left out: which records are due for removal (see `specs.log.retention` and `spec
 """
 
 from logproof.specs.catalogue.action_clauses import upholds, upholds_as
-from logproof.specs.language import NONE, Bool, Expect, ablation, action, contains
+from logproof.specs.language import NONE, Bool, Expect, ablation, action, contains, needs, step_of
 from logproof.specs.replication.replica_log import Log, copy_prefix, epoch_before, first_offset_above_epoch, last_epoch
 from logproof.specs.replication.whole_replication import follower as followers
 from logproof.specs.replication.whole_replication import leader as leaders
 from logproof.specs.replication.whole_replication import properties, state
+from logproof.specs.replication.whole_replication.roles import OTHER_CHOICE, UNCLEAN
 from logproof.specs.replication.whole_replication.state import (
     GAPS,
     MAX_PARTITION_EPOCH,
@@ -57,6 +58,8 @@ REMOVED_EPOCH_ENDS_AT_LOG_START = ablation(
 
 
 @upholds("LOG-7.bound")
+@step_of("broker")
+@needs(GAPS)
 @action(replica=REPLICA, start=OFFSET)
 def replica_advance_log_start(s: State, replica: int, start: int) -> bool:
     """Retention or DeleteRecords removes the first records of a log, or a follower adopts its leader's log start."""
@@ -71,6 +74,8 @@ def replica_advance_log_start(s: State, replica: int, start: int) -> bool:
 
 
 @upholds("REP-4")
+@step_of("broker")
+@needs(GAPS)
 @action(replica=REPLICA, end=OFFSET)
 def replica_compact(s: State, replica: int, end: int) -> bool:
     """Compaction removes some records below an offset, which is at most the high watermark."""
@@ -82,6 +87,8 @@ def replica_compact(s: State, replica: int, end: int) -> bool:
 
 
 @upholds("LOG-7.forward")
+@step_of("environment")  # what a crash does to the disk
+@needs(GAPS, state.MAX_FENCES)
 @action(replica=REPLICA, start=OFFSET)
 def broker_recover_removed_records(s: State, replica: int, start: int) -> bool:
     """A crash has undone a removal, so a broker that restarts finds an earlier log start offset."""
@@ -150,6 +157,8 @@ def committed_end(log: state.Replica) -> int:
 
 
 @upholds("REP-4", "REP-1")
+@step_of("broker")
+@needs(GAPS)
 @action(leader=REPLICA, follower=REPLICA, is_outside=Bool())
 def leader_answer_with_log_start(s: State, leader: int, follower: int, is_outside: bool) -> bool:
     """A leader does not count a fetch, and tells the follower to start over where the leader's log starts.
@@ -172,6 +181,8 @@ def leader_answer_with_log_start(s: State, leader: int, follower: int, is_outsid
 
 
 @upholds("REP-4")
+@step_of("broker")
+@needs(GAPS)
 @action(leader=REPLICA, follower=REPLICA, end=OFFSET)
 def leader_answer_from_gap(s: State, leader: int, follower: int, end: int) -> bool:
     """A leader counts a fetch in its gap as any other, and sends what compaction has left up to `end`.
@@ -198,6 +209,8 @@ def leader_answer_from_gap(s: State, leader: int, follower: int, end: int) -> bo
 
 
 @upholds("REP-4")
+@step_of("broker")
+@needs(GAPS)
 @action(leader=REPLICA, follower=REPLICA)
 def leader_guess_divergence(s: State, leader: int, follower: int) -> bool:
     """A leader says that the logs diverge, and can only guess where: the epoch of the fetch ends in a gap.
@@ -272,6 +285,8 @@ def start_over(log: state.Replica, source: Log, start: int) -> None:
 
 
 @upholds("REP-4", "REP-1", high_watermark="REP-2")
+@step_of("broker")
+@needs(GAPS)
 @action(follower=REPLICA)
 def follower_start_over(s: State, follower: int) -> bool:
     """A follower empties its log, and goes on at the leader's log start offset.
@@ -291,6 +306,8 @@ def follower_start_over(s: State, follower: int) -> bool:
 
 
 @upholds("REP-4", "LOG-3.agree", high_watermark="REP-2")
+@step_of("broker")
+@needs(GAPS)
 @action(follower=REPLICA, intact_offset=OFFSET)
 def follower_append_from_gap(s: State, follower: int, intact_offset: int) -> bool:
     """A follower appends what compaction has left, and so gets a gap where its leader has one."""
@@ -309,6 +326,9 @@ def follower_append_from_gap(s: State, follower: int, intact_offset: int) -> boo
 
 
 @upholds_as(followers.follower_append_with_other_high_watermark)
+@step_of("broker")
+@needs(GAPS)
+@OTHER_CHOICE
 @action(follower=REPLICA, intact_offset=OFFSET, high_watermark=OFFSET)
 def follower_append_from_gap_with_other_high_watermark(
     s: State, follower: int, intact_offset: int, high_watermark: int
@@ -345,6 +365,8 @@ def allows_cut_at(s: State, follower: int, end: int) -> bool:
 
 
 @upholds("REP-4", "REP-1", "LOG-7.forward", high_watermark="REP-2")
+@step_of("broker")
+@needs(GAPS)
 @action(follower=REPLICA, end=OFFSET)
 def follower_truncate_in_gap(s: State, follower: int, end: int) -> bool:
     """A follower truncates its log by a guess: its leader's, or its own if the epoch of the response ends in its gap.
@@ -368,6 +390,9 @@ def follower_truncate_in_gap(s: State, follower: int, end: int) -> bool:
 
 
 @upholds("REP-9")
+@step_of("environment")  # it changes only records that no replica has any more
+@needs(GAPS, state.MAX_FENCES, MAX_PARTITION_EPOCH - 2)
+@UNCLEAN
 @action(leader=REPLICA, follower=REPLICA, offset=OFFSET)
 def follower_forget_lost_records(s: State, leader: int, follower: int, offset: int) -> bool:
     """A follower with an empty log has removed records that an unclean election has lost. Its fetch has no epoch.

@@ -12,9 +12,22 @@ Left out: fetches of offsets from which retention or compaction has removed reco
 """
 
 from logproof.specs.catalogue.action_clauses import upholds, upholds_as
-from logproof.specs.language import NONE, Expect, SetOf, ablation, action, contains, count, insert, is_subset
+from logproof.specs.language import (
+    NONE,
+    Expect,
+    SetOf,
+    ablation,
+    action,
+    contains,
+    count,
+    insert,
+    is_subset,
+    needs,
+    step_of,
+)
 from logproof.specs.replication.replica_log import append, epoch_before, first_offset_above_epoch
 from logproof.specs.replication.whole_replication import ablations, broker, state
+from logproof.specs.replication.whole_replication.roles import ESSENTIAL, OTHER_CHOICE
 from logproof.specs.replication.whole_replication.state import LOG_SIZE, MAX_RECORDS, REPLICA, REPLICAS, State
 
 OUTDATED_LEADER_COUNTS = ablation(
@@ -44,6 +57,8 @@ def append_next_record(s: State, leader: int) -> bool:
 
 
 @upholds("REP-6.commit", "LOG-3.epoch")
+@step_of("broker")
+@ESSENTIAL
 @action(leader=REPLICA)
 def leader_append(s: State, leader: int) -> bool:
     """A leader appends a record with acks=all. Zombies do so too; only replication stops them.
@@ -54,6 +69,9 @@ def leader_append(s: State, leader: int) -> bool:
 
 
 @upholds("LOG-3.epoch")
+@step_of("broker")
+@needs(state.ACKS_1)
+@ESSENTIAL
 @action(leader=REPLICA)
 def leader_append_with_acks_1(s: State, leader: int) -> bool:
     """A leader appends a record whose producer does not wait for the ISR, so the size of the ISR does not matter."""
@@ -61,6 +79,8 @@ def leader_append_with_acks_1(s: State, leader: int) -> bool:
 
 
 @upholds("REP-3", "REP-1", "REP-2.forward", "REP-2.safe", "REP-6.commit", "LOG-1.final", "LOG-2.total")
+@step_of("broker")
+@ESSENTIAL
 @action(leader=REPLICA)
 def leader_advance_high_watermark(s: State, leader: int) -> bool:
     """The high watermark passes a record that every member of the maximal ISR has fetched, and acknowledges it.
@@ -104,6 +124,8 @@ def request_isr_without(s: State, leader: int, followers: int) -> bool:
 
 
 @upholds("REP-3")
+@step_of("broker")
+@ESSENTIAL
 @action(leader=REPLICA, follower=REPLICA)
 def leader_request_isr_shrink(s: State, leader: int, follower: int) -> bool:
     """The leader asks to remove a follower that has not caught up for replica.lag.time.max.ms. This can be any time."""
@@ -114,6 +136,9 @@ def leader_request_isr_shrink(s: State, leader: int, follower: int) -> bool:
 
 
 @upholds("REP-3")
+@step_of("broker")
+@needs(REPLICAS - 2)
+@OTHER_CHOICE
 @action(leader=REPLICA, followers=SetOf(REPLICA))
 def leader_request_any_smaller_isr(s: State, leader: int, followers: int) -> bool:
     """The leader asks to remove several followers at once, as Apache Kafka does.
@@ -125,6 +150,8 @@ def leader_request_any_smaller_isr(s: State, leader: int, followers: int) -> boo
 
 
 @upholds("REP-3")
+@step_of("broker")
+@ESSENTIAL
 @action(leader=REPLICA, follower=REPLICA)
 def leader_request_isr_expand(s: State, leader: int, follower: int) -> bool:
     """The leader asks to add a follower that has fetched up to its high watermark and up to the start of its epoch.
@@ -147,6 +174,9 @@ def leader_request_isr_expand(s: State, leader: int, follower: int) -> bool:
 
 
 @upholds("REP-1")
+@step_of("broker")
+@needs(state.MAX_FENCES)
+@ESSENTIAL
 @action(leader=REPLICA)
 def leader_give_up_isr_change(s: State, leader: int) -> bool:
     """The leader learns that the controller has refused its request, and returns to the ISR that it has read."""
@@ -157,6 +187,8 @@ def leader_give_up_isr_change(s: State, leader: int) -> bool:
 
 
 @upholds_as(broker.broker_read_metadata)
+@step_of("broker")
+@needs(state.ISR_RESPONSES)
 @action(leader=REPLICA)
 def leader_take_isr_change(s: State, leader: int) -> bool:
     """The response to an accepted request has the new state of the partition, and may overtake the metadata log.
@@ -178,6 +210,8 @@ def leader_take_isr_change(s: State, leader: int) -> bool:
 
 
 @upholds("REP-3")
+@step_of("broker")
+@needs(state.ISR_RESPONSES)
 @action(leader=REPLICA)
 def leader_read_known_metadata(s: State, leader: int) -> bool:
     """A leader that has taken an ISR change from a response reads the same change in the log, and skips it.
@@ -197,6 +231,8 @@ def leader_read_known_metadata(s: State, leader: int) -> bool:
 
 
 @upholds("REP-4", "REP-5.leader")
+@step_of("broker")
+@ESSENTIAL
 @action(leader=REPLICA, follower=REPLICA)
 def leader_handle_fetch(s: State, leader: int, follower: int) -> bool:
     """A leader responds to a fetch of its own leader epoch. It refuses any other, which then counts as lost.
@@ -262,6 +298,9 @@ def respond(fetch: state.Fetch, log: state.Replica) -> None:
 
 
 @upholds("REP-4", "REP-5.leader")
+@step_of("broker")
+@needs(state.PARKED_FETCHES)
+@ESSENTIAL
 @action(leader=REPLICA, follower=REPLICA)
 def leader_answer_parked_fetch(s: State, leader: int, follower: int) -> bool:
     """A leader responds to a fetch that it has held back: there are new records or a new high watermark, or time is up.
@@ -278,6 +317,9 @@ def leader_answer_parked_fetch(s: State, leader: int, follower: int) -> bool:
 
 
 @upholds("REP-4")
+@step_of("broker")
+@needs(state.FETCH_SIZE - 1)
+@OTHER_CHOICE
 @action(leader=REPLICA, follower=REPLICA, sent=state.OFFSET)
 def leader_answer_with_fewer_records(s: State, leader: int, follower: int, sent: int) -> bool:
     """A leader responds to a fetch, at once or after holding it back, with only the first of the records that fit.

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from logproof.specs.catalogue import assumptions
 from logproof.specs.catalogue.hypotheses import assumed
-from logproof.specs.language import NONE, contains, count, is_subset
+from logproof.specs.language import NONE, contains, count, is_subset, needs
 from logproof.specs.replication.replica_log import same_entry
 from logproof.specs.replication.whole_replication import state
 from logproof.specs.replication.whole_replication.state import LOG_SIZE, MIN_INSYNC_REPLICAS, REPLICAS, State
@@ -314,16 +314,19 @@ def log_diverges(s: State) -> bool:
     return any(s.fetches[r].stage == state.DIVERGING for r in range(REPLICAS))
 
 
+@needs(state.MAX_FENCES)
 def isr_is_empty(s: State) -> bool:
     """The controller has fenced the last member of the ISR."""
     return state.current(s).isr == 0
 
 
+@needs(state.MAX_FENCES)
 def replica_is_in_elr(s: State) -> bool:
     """A replica has left the ISR, but is known to have all acknowledged records."""
     return s.controller.elr != 0
 
 
+@needs(state.MAX_FENCES)
 def isr_change_is_refused(s: State) -> bool:
     """The controller has refused a leader's request to add a member to the ISR."""
     return any(s.requests[r].stage == state.REFUSED for r in range(REPLICAS))

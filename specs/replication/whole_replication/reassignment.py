@@ -19,9 +19,12 @@ from logproof.specs.language import (
     count,
     insert,
     is_subset,
+    needs,
     remove,
+    step_of,
 )
 from logproof.specs.replication.whole_replication import broker, controller, properties, state
+from logproof.specs.replication.whole_replication.roles import ESSENTIAL
 from logproof.specs.replication.whole_replication.state import BROKER_EPOCH, OFFSET, REPLICA, REPLICAS, State
 
 BROKERS = SetOf(REPLICA)
@@ -53,6 +56,8 @@ def note_eligible_replicas(s: State) -> None:
 
 
 @upholds("REP-1")
+@step_of("environment")  # it places the partition in a cluster that has run before
+@needs(state.REPLICA_CHANGES)
 @action(fenced=BROKERS)
 def controller_create_partition(s: State, fenced: int) -> bool:
     """A partition is created in a running cluster. The replicas of fenced brokers are not in sync."""
@@ -74,6 +79,8 @@ def may_have_restarted(s: State, replica: int, broker_epoch: int) -> bool:
 
 
 @upholds("REP-1")
+@step_of("environment")  # it places the partition in a cluster that has run before
+@needs(state.REPLICA_CHANGES)
 @action(replica=REPLICA, broker_epoch=BROKER_EPOCH)
 def broker_create_replica(s: State, replica: int, broker_epoch: int) -> bool:
     """A broker that has restarted before gets a replica of a new partition."""
@@ -87,6 +94,8 @@ def broker_create_replica(s: State, replica: int, broker_epoch: int) -> bool:
 
 
 @upholds("REP-1")
+@step_of("environment")  # it places the partition in a cluster that has run before
+@needs(state.REPLICA_CHANGES)
 @action(replica=REPLICA, broker_epoch=BROKER_EPOCH, is_fenced=Bool())
 def controller_add_replica(s: State, replica: int, broker_epoch: int, is_fenced: bool) -> bool:
     """A broker that has read nothing of the partition so far gets a replica, and reads all of the metadata log."""
@@ -102,6 +111,9 @@ def controller_add_replica(s: State, replica: int, broker_epoch: int, is_fenced:
 
 
 @upholds("REP-1", leader_epoch="REP-7", partition_epoch="REP-5")
+@step_of("broker", "controller")
+@needs(state.MAX_REASSIGNMENTS)
+@ESSENTIAL
 @action(replica=REPLICA)
 def controller_readd_replica(s: State, replica: int) -> bool:
     """Two reassignments remove a follower and add it again. In between, the follower deletes its log.
@@ -141,6 +153,8 @@ def assign_replicas(s: State, removed: int, unassigned: int) -> None:
 
 
 @upholds_as(controller_readd_replica)
+@step_of("controller")
+@needs(state.REPLICA_CHANGES)
 @action(removed=BROKERS, leader=Maybe(REPLICA), unassigned=BROKERS)
 def controller_reassign(s: State, removed: int, leader: int, unassigned: int) -> bool:
     """The controller changes the replicas, so that the brokers in `unassigned` have none. A new one is not in sync.
@@ -182,6 +196,8 @@ def complete_reassignment(s: State, removed: int, leader: int, elr: int, unassig
 
 
 @upholds_as(controller.controller_alter_partition)
+@step_of("controller")
+@needs(state.REPLICA_CHANGES, state.MAX_LEADER_EPOCH)
 @action(requester=REPLICA, removed=BROKERS, leader=REPLICA, unassigned=BROKERS)
 def controller_alter_partition_and_complete(
     s: State, requester: int, removed: int, leader: int, unassigned: int
@@ -194,6 +210,8 @@ def controller_alter_partition_and_complete(
 
 
 @upholds_as(broker.broker_restart_uncleanly)
+@step_of("broker", "controller")
+@needs(state.REPLICA_CHANGES, state.MIN_INSYNC_REPLICAS - 1, state.MAX_LOSSY_RESTARTS, state.MAX_PARTITION_EPOCH - 2)
 @action(replica=REPLICA, kept=OFFSET, removed=BROKERS, leader=REPLICA, unassigned=BROKERS)
 def broker_restart_uncleanly_and_complete(  # noqa: PLR0913, PLR0917 - the parameters of an action
     s: State, replica: int, kept: int, removed: int, leader: int, unassigned: int
@@ -208,6 +226,15 @@ def broker_restart_uncleanly_and_complete(  # noqa: PLR0913, PLR0917 - the param
 
 
 @upholds_as(controller.controller_register_broker)
+@step_of("controller")
+@needs(
+    state.SLOW_RESTARTS,
+    state.MAX_LOSSY_RESTARTS + state.MAX_CLEAN_RESTARTS,
+    state.REPLICA_CHANGES,
+    state.MIN_INSYNC_REPLICAS - 1,
+    state.MAX_LOSSY_RESTARTS,
+    state.MAX_PARTITION_EPOCH - 2,
+)
 @action(replica=REPLICA, removed=BROKERS, leader=REPLICA, unassigned=BROKERS)
 def controller_register_broker_and_complete(s: State, replica: int, removed: int, leader: int, unassigned: int) -> bool:
     """The controller's part of `broker_restart_uncleanly_and_complete`, for a broker that has restarted before."""
@@ -219,6 +246,8 @@ def controller_register_broker_and_complete(s: State, replica: int, removed: int
 
 
 @upholds("REP-1")
+@step_of("broker")
+@needs(state.REPLICA_CHANGES)
 @action(replica=REPLICA)
 def broker_delete_replica(s: State, replica: int) -> bool:
     """A broker that has read of its removal deletes its log.

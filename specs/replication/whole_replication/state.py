@@ -115,7 +115,7 @@ class Replica(Record):
     A leader's never decreases within its epoch. A new leader's may be lower than its predecessor's, so a follower must
     also reach `epoch_start_offset` before it joins the ISR.
     """
-    broker_epoch = BROKER_EPOCH
+    broker_epoch = BROKER_EPOCH.state_of("controller").read_by("broker")
     """Rises with each restart, so that a fetch from before a crash can't bring the replica into the ISR (KIP-903)."""
     partition_epoch = PARTITION_EPOCH
     epoch_start_offset = OFFSET
@@ -211,49 +211,36 @@ class Prefix(Record):
 
 
 class State(Record):
-    """The whole system. The module `nodes` declares which node may read and write each field.
+    """The whole system. Each field says which nodes may use it, and `explore` and `verify` check that.
 
     The fields from `acknowledged` on are history variables: no real node has them. They serve properties and bounds.
     """
 
-    replicas = Array(Replica, REPLICA)
-    fetches = Array(Fetch, REPLICA)
-    requests = Array(AlterPartition, REPLICA)
-    registrations = Array(Registration, REPLICA)
-    controller = Nested(Controller)
-    metadata = Array(Partition, MAX_PARTITION_EPOCH + 1)
+    replicas = Array(Replica, REPLICA).state_of("broker[self]")
+    fetches = Array(Fetch, REPLICA).message_of("broker")
+    requests = Array(AlterPartition, REPLICA).message_of("broker[self]", "controller")
+    registrations = Array(Registration, REPLICA).message_of("broker[self]", "controller")
+    controller = Nested(Controller).state_of("controller")
+    metadata = Array(Partition, MAX_PARTITION_EPOCH + 1).state_of("controller")
     """By partition epoch. A record is cleared when every broker has read past it."""
-    next_record_id = Int(0, MAX_RECORDS)
-    acknowledged = Array(Maybe(RECORD), LOG_SIZE)
+    next_record_id = Int(0, MAX_RECORDS).fresh_ids()
+    acknowledged = Array(Maybe(RECORD), LOG_SIZE).history()
     """The record that was acknowledged last at each offset."""
-    fences = Int(0, MAX_FENCES)
-    lossy_restarts = Int(0, MAX_LOSSY_RESTARTS)
-    reassignments = Int(0, MAX_REASSIGNMENTS)
-    unclean_epoch = Maybe(EPOCH)
+    fences = Int(0, MAX_FENCES).counter()
+    lossy_restarts = Int(0, MAX_LOSSY_RESTARTS).counter()
+    reassignments = Int(0, MAX_REASSIGNMENTS).counter()
+    unclean_epoch = Maybe(EPOCH).history()
     """The leader epoch of the last unclean election."""
-    prefixes = Array(Prefix, REPLICA)
+    prefixes = Array(Prefix, REPLICA).message_of("broker").spec_only()
     """For each follower, the copy that goes with its pending fetch response, if that response is about a gap."""
-    has_had_too_few_replicas = Bool()
+    has_had_too_few_replicas = Bool().history()
     """Whether the creation or a reassignment has left fewer eligible replicas than min.insync.replicas.
 
     Like `recent_lossy_restarts`, it is cleared when the ISR has min.insync.replicas members, since each of them then
     has every acknowledged record.
     """
-    recent_lossy_restarts = Int(0, MAX_LOSSY_RESTARTS)
+    recent_lossy_restarts = Int(0, MAX_LOSSY_RESTARTS).history()
     """The unclean restarts of eligible replicas since the ISR last had min.insync.replicas members."""
-
-
-HISTORY = (
-    "acknowledged",
-    "fences",
-    "lossy_restarts",
-    "reassignments",
-    "unclean_epoch",
-    "prefixes",
-    "has_had_too_few_replicas",
-    "recent_lossy_restarts",
-)
-"""The fields of the state, at its end, that an implementation lacks."""
 
 
 @upholds("REP-1")

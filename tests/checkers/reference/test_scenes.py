@@ -25,7 +25,8 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
 from logproof.simulator import CloseConsumer, start_cluster
 from logproof.specs.replication.whole_replication.controller import controller_refuse_isr_change
-from logproof.specs.replication.whole_replication.spec import OTHER_CHOICES
+from logproof.specs.replication.whole_replication.roles import OTHER_CHOICE
+from logproof.specs.replication.whole_replication.spec import ACTIONS
 
 
 def run_of(scene, *faults):
@@ -194,7 +195,7 @@ def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_c
     assert "member_pass" not in counts.pop("end_to_end").actions_not_taken  # most others are those of its parts
     assert "transaction_end" not in counts.pop("exactly_once_processing").actions_not_taken  # of none of the areas
     assert {action for runs in counts.values() for action in runs.actions_not_taken} == {
-        *(action.__name__ for action in OTHER_CHOICES if action is not controller_refuse_isr_change),
+        *(action.__name__ for action in OTHER_CHOICE.among(ACTIONS) if action is not controller_refuse_isr_change),
         "broker_restart",  # it takes the three parts of that step one by one, as Kafka does
         "consumer_stall",
         "consumer_repeat_join",

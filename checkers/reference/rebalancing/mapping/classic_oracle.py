@@ -6,6 +6,7 @@ from typing import Final
 
 from logproof.checkers.oracle.oracle import Oracle, with_writes
 from logproof.checkers.reference.rebalancing.mapping.consumer_oracle import MEMBERS, PARTITIONS, bounds_of_offsets
+from logproof.specs.language.placement import spec_only_fields
 from logproof.specs.rebalancing.classic_group_offsets import spec as classic_group_offsets
 from logproof.specs.rebalancing.classic_group_offsets import with_offsets
 
@@ -24,7 +25,7 @@ def oracle_of_both(partitions: int, *, is_large: bool) -> Oracle:
         "instances": INSTANCES,
         **bounds_of_offsets(is_large=is_large),
     }
-    return Oracle(classic_group_offsets.SPEC, bounds, with_offsets.HISTORY, checks_properties=True)
+    return Oracle(classic_group_offsets.SPEC, bounds, spec_only_fields(with_offsets.State), checks_properties=True)
 
 
 @cache

@@ -26,11 +26,12 @@ from logproof.checkers.reference.rebalancing.mapping.refused_step import take_st
 from logproof.checkers.results.conventions import note_convention
 from logproof.model.group.coordinator.generations import ClassicGroupState
 from logproof.model.group.settings import Protocol, Settings
-from logproof.specs.rebalancing.classic_group_offsets import coordinator, joining, protocol, state
-from logproof.specs.rebalancing.classic_group_offsets.with_offsets import HISTORY, accepts_classic_commit
+from logproof.specs.language.placement import spec_only_fields
+from logproof.specs.rebalancing.classic_group_offsets import coordinator, joining, protocol, state, with_offsets
+from logproof.specs.rebalancing.classic_group_offsets.with_offsets import accepts_classic_commit
 
 IGNORED: Final = (
-    *HISTORY,
+    *spec_only_fields(with_offsets.State),
     "listed_members",
     "unassigned",
     "group.claims",

@@ -6,8 +6,8 @@ from typing import Final
 from logproof.checkers.oracle.oracle import Oracle
 from logproof.checkers.reference.offsets.mapping.offset_states import FEW_COMMITS, MANY_COMMITS, UNLIMITED
 from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH
+from logproof.specs.language.placement import spec_only_fields
 lazy from logproof.specs.rebalancing.consumer_group_offsets import spec as consumer_group_offsets
-lazy from logproof.specs.rebalancing.consumer_group_offsets import with_offsets
 
 MEMBERS: Final = 60
 """How many member ids there may be."""
@@ -42,4 +42,4 @@ def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS, *, is_large
         **bounds_of_offsets(is_large=is_large),
     }
     spec = consumer_group_offsets.SPEC
-    return Oracle(spec, bounds, with_offsets.HISTORY, checks_properties=True, run_time_bounds=("max_size",))
+    return Oracle(spec, bounds, spec_only_fields(spec.state), checks_properties=True, run_time_bounds=("max_size",))

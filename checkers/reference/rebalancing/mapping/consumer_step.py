@@ -24,10 +24,10 @@ from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH, Consume
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.protocol import JOINS, OffsetCommitRequest
 from logproof.specs.language import NONE
-from logproof.specs.rebalancing.consumer_group_offsets import coordinator, joining, protocol
-from logproof.specs.rebalancing.consumer_group_offsets.with_offsets import HISTORY
+from logproof.specs.language.placement import spec_only_fields
+from logproof.specs.rebalancing.consumer_group_offsets import coordinator, joining, protocol, with_offsets
 
-IGNORED: Final = *HISTORY, "unassigned", "consumers", "heartbeats", "commits"
+IGNORED: Final = *spec_only_fields(with_offsets.State), "unassigned", "consumers", "heartbeats", "commits"
 BOUNDS: Final = {"max_epoch": NO_LIMIT, "commits": 0}
 SPEC: Final = SmallSpec(
     replace(protocol.SPEC, actions=(*protocol.SPEC.actions, coordinator.coordinator_drop_topics)),

@@ -22,6 +22,7 @@ from logproof.model.protocol import (
 from logproof.model.share.coordinator import Snapshot
 from logproof.model.share.share_partition import Lock, ShareObserver, SharePartition, SharePartitionState
 from logproof.specs.language import NONE
+from logproof.specs.language.placement import spec_only_fields
 from logproof.specs.language.schema import MAX_VALUES
 from logproof.specs.rebalancing import share_partition as spec
 
@@ -41,7 +42,7 @@ def offsets_for(replicas: int) -> int:
 @cache
 def share_oracle(replicas: int) -> Oracle:
     """The spec for partitions with this many replicas. Only the memory of leaders is compared."""
-    return Oracle(spec.SPEC, {"replicas": replicas, "offsets": offsets_for(replicas)}, spec.HISTORY)
+    return Oracle(spec.SPEC, {"replicas": replicas, "offsets": offsets_for(replicas)}, spec_only_fields(spec.State))
 
 
 def fields_of(lock: Lock | None) -> tuple[int, int, int]:

@@ -6,9 +6,11 @@ from typing import Final
 from logproof.checkers.environment.capacities import RECORDS
 from logproof.checkers.oracle.oracle import Oracle
 from logproof.model.cluster.settings import Settings
+from logproof.specs.language.placement import spec_only_fields
 from logproof.specs.language.schema import MAX_VALUES
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication import state
+from logproof.specs.replication.whole_replication.roles import ESSENTIAL
 
 CAPACITY_MAX: Final = 4096
 """The capacity of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
@@ -51,8 +53,9 @@ def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, capa
 @lru_cache(maxsize=16)
 def oracle_with(**bounds: int) -> Oracle:
     """The spec that checks clusters with these bounds."""
-    oracle = Oracle(whole_protocol.SPEC, bounds, state.HISTORY, checks_properties=True, run_time_bounds=SETTINGS)
-    oracle.expected = frozenset(action.__name__ for action in whole_protocol.PROTOCOL)
+    history = spec_only_fields(state.State)
+    oracle = Oracle(whole_protocol.SPEC, bounds, history, checks_properties=True, run_time_bounds=SETTINGS)
+    oracle.expected = frozenset(action.__name__ for action in ESSENTIAL.among(whole_protocol.ACTIONS))
     return oracle
 
 

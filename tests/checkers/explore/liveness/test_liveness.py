@@ -66,7 +66,7 @@ def test_always_eventually_fails_though_the_goal_was_met_before() -> None:
 def test_a_trigger_that_is_never_met_is_vacuous() -> None:
     assert lamp().verdicts["green_leads_to_out"] == Unknown(
         "vacuous at these bounds: the trigger is_green is never met; if that is intended, give the Spec "
-        "may_be_vacuous=(is_green,), or vacuous_if_zero=((is_green, BOUND),)"
+        "may_be_vacuous=(is_green,), or write @needs(BOUND) over is_green"
     )
 
 

@@ -276,19 +276,19 @@ def unknown(instance: Instance, **options: object) -> str:
 def test_an_action_that_never_fires_is_vacuous() -> None:
     assert unknown(gauge("idle"), properties=()) == (
         "vacuous at these bounds: these actions never fire: misbehave; "
-        "if that is intended, give the Spec may_be_vacuous=(misbehave,), or vacuous_if_zero=((misbehave, BOUND),)"
+        "if that is intended, give the Spec may_be_vacuous=(misbehave,), or write @needs(BOUND) over misbehave"
     )
 
 
 def test_a_predicate_that_is_never_met_is_vacuous() -> None:
     assert unknown(gauge("low"), properties=()) == (
         "vacuous at these bounds: these predicates are never met: at_six; "
-        "if that is intended, give the Spec may_be_vacuous=(at_six,), or vacuous_if_zero=((at_six, BOUND),)"
+        "if that is intended, give the Spec may_be_vacuous=(at_six,), or write @needs(BOUND) over at_six"
     )
     assert unknown(gauge("low", "idle"), properties=()) == (
         "vacuous at these bounds: these actions never fire: misbehave; these predicates are never met: at_six; "
         "if that is intended, give the Spec may_be_vacuous=(misbehave, at_six,), "
-        "or vacuous_if_zero=((misbehave, BOUND),)"
+        "or write @needs(BOUND) over misbehave"
     )
 
 

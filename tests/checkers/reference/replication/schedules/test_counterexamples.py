@@ -18,6 +18,7 @@ from logproof.reports.gallery import FOLDER
 from logproof.specs.language.instance import Instance
 from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.whole_replication import spec as whole_protocol
+from logproof.specs.replication.whole_replication.roles import ESSENTIAL
 
 UNSEEN = ("unseen",)
 EXPECTED = {
@@ -67,4 +68,4 @@ def test_every_counterexample_is_a_schedule() -> None:
 
 
 def test_every_action_of_the_spec_has_an_event() -> None:
-    assert set(EVENTS) == {action.__name__ for action in whole_protocol.PROTOCOL}
+    assert set(EVENTS) == {action.__name__ for action in ESSENTIAL.among(whole_protocol.ACTIONS)}
