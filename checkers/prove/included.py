@@ -67,6 +67,8 @@ class ProtocolProof:
     """For each clause that promises an effect, a bug that leaves it out."""
     oracle: Outline | None = None
     """The spec that checks implementations. The verdict names its actions that the theorem lacks."""
+    builds_on: tuple[ProtocolProof | str, ...] = ()
+    """What this one's spec includes or extends: proofs, or the names of specs. Its claim leaves their steps to them."""
 
     @property
     def file(self) -> Path:
@@ -139,7 +141,7 @@ class ProtocolProof:
             if outcome.hypotheses is None:
                 tell(f"open: {outcome}")
                 failed.append(outcome)
-        problems = self._lost_claims(theorem, deep=deep) if is_first and not failed else []
+        problems = weakened_claims(self.claim(theorem), deep=deep) if is_first and not failed else []
         further = list(beside_induction(obligations)) if is_last else []
         problems += (f"{one.key}: not proved" for one in further if not Prover(seed=seed).follows(one, (), THOROUGH))
         verdict: VerdictName = "unknown" if problems or failed else "holds"
@@ -156,16 +158,9 @@ class ProtocolProof:
             open_obligations=tuple(outcome.obligation.key for outcome in failed),
         )
 
-    def claims(self, theorem: Theorem) -> list[Claimed]:
-        """The theorem, and the spec that checks implementations if the theorem is about a version of it for proofs."""
-        claims = [Claimed(self.name, theorem)]
-        if self.oracle is not None:
-            spec = find_spec(self.oracle.name)
-            claims.append(Claimed(spec.name, Theorem(at(spec), spec.invariants, step_properties=spec.step_properties)))
-        return claims
-
-    def _lost_claims(self, theorem: Theorem, *, deep: bool) -> list[str]:
-        return [loss for claimed in self.claims(theorem) for loss in weakened_claims(claimed, deep=deep)]
+    def claim(self, theorem: Theorem | None = None) -> Claimed:
+        bases = (claim_of_spec(base) if isinstance(base, str) else base.claim() for base in self.builds_on)
+        return Claimed(self.name, theorem or self.theorem(FIXED), tuple(bases))
 
     def _outcomes(self, theorem: Theorem, own: Sequence[Obligation], seed: int, *, deep: bool) -> Iterator[Outcome]:
         stored = read_table(self.file)
@@ -232,6 +227,12 @@ class ProtocolProof:
     def hints(self, *, is_control: bool = False) -> Hints:
         """The obligations and the negative controls both get these, so that a solver that proves too much shows."""
         return Hints(read_table(self.cores_file), is_hasty=True, is_control=is_control)
+
+
+def claim_of_spec(name: str) -> Claimed:
+    """For a spec that checks implementations, and whose proofs are about versions of it."""
+    spec = find_spec(name)
+    return Claimed(name, Theorem(at(spec), spec.invariants, step_properties=spec.step_properties))
 
 
 def beside_induction(obligations: Obligations) -> Iterator[Obligation]:

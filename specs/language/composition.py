@@ -48,7 +48,7 @@ def compose(*parts: Include, expects: Mapping[str, tuple[Expect, ...]] | None = 
     }
     arguments = {kind: (*values, *own.get(kind, ())) for kind, values in inherited.items()}
     presentation = {"view": whole.view(), "columns": whole.columns()}
-    behaviour = {"initial": whole.initial(), "actions": whole.actions, "defaults": whole.defaults()}
+    behaviour = {"initial": whole.initial(), "actions": whole.actions, "defaults": whole.defaults(), "parts": parts}
     return Spec(**{**presentation, **own, **arguments, **behaviour})
 
 

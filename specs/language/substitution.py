@@ -5,6 +5,7 @@ The functions keep their code, and only the names of their modules get other val
 Source: INSTANCE ... WITH in TLA+.
 """
 
+import re
 from collections.abc import Mapping
 from copy import copy
 from dataclasses import replace
@@ -81,7 +82,7 @@ class Substitution:
 
         kept = (bound for bound in expression.bounds if bound.name not in replaced)
         added = (bound for new in operands.values() for bound in new.bounds)
-        text = f"{expression} with {', '.join(f'{name}={new}' for name, new in operands.items())}"
+        text = re.sub(r"\w+", lambda word: operands[word[0]].text if word[0] in operands else word[0], expression.text)
         return Expression(text, value, (*kept, *added))
 
     def _field_type(self, declared: FieldType[Any]) -> FieldType[Any]:

@@ -1,35 +1,37 @@
 """The claims: the properties, the steps and the premises of each proof. A part is a proof.
 
-A file of formulas is replaced only if the spec means something else than the file says. If the spec now claims less,
-what is lost is printed, and stored only with `--allow-weaker`.
+A claim is out of date only if its spec means something else than it says. A change of an included spec does not count,
+and neither does code that is only rewritten. If the spec now claims less, what is lost is printed, and stored only with
+`--allow-weaker`.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cache, partial
+from functools import partial
 from typing import Final
 
 import msgspec
 
 from logproof.checkers.prove import stated_claims
 from logproof.checkers.prove.catalogue import proofs
-from logproof.checkers.prove.every_size.stored_claims import read_claims
-from logproof.checkers.prove.included import ProtocolProof
+from logproof.checkers.prove.claim_text import same_entries
 from logproof.checkers.prove.stated_claims import DIGESTS, changed_claims, digest_of_module, stored_digests
 from logproof.checkers.prove.weakening import (
     KINDS,
     Claimed,
     ClaimKind,
     Stored,
-    claims_file,
-    claims_of,
-    digest_of_claims,
+    formulas_of,
+    is_stored,
+    lost_claims,
     premises_file,
     read_premises,
+    read_stated,
+    text_file,
 )
-from logproof.specs.language.instance import FIXED
+from logproof.specs.language import SpecError
 from tools.derived import DerivedFiles
 from tools.derived.hints import protocol_proofs
 
@@ -59,77 +61,71 @@ def bounds_for(claimed: Claimed, kind: ClaimKind) -> dict[str, int]:
     return bounds if kind == "steps" else {**bounds, **BOUNDS_OF_PROPERTIES.get(spec.name, {})}
 
 
-def is_up_to_date(claimed: Claimed, kind: ClaimKind) -> bool:
-    file = claims_file(claimed, kind)
-    return file.exists() and claims_of(claimed, kind, bounds_for(claimed, kind)).are_same_as(read_claims(file))
-
-
-def todays_premises(claimed: Claimed) -> Stored:
-    return Stored(digest_of_claims(claimed), claimed.premises)
-
-
-def has_its_files(claimed: Claimed) -> bool:
-    """The digest is stored only with formulas that mean the same as the code, so these need no comparison."""
-    files = {kind: claims_file(claimed, kind) for kind in KINDS}
-    if not all(file.exists() for file in (premises_file(claimed), *files.values())):
+def is_up_to_date(claimed: Claimed) -> bool:
+    if not is_stored(claimed):
         return False
-    has_bounds = all(read_claims(file).bounds == bounds_for(claimed, kind) for kind, file in files.items())
-    return has_bounds and read_premises(claimed) == todays_premises(claimed)
+    stored = read_premises(claimed).premises
+    if stored.liveness != claimed.premises.liveness or any(claimed.premises.losses_from(stored)):
+        return False
+    return text_file(claimed).read_text(encoding="utf-8") == claimed.text or has_same_meaning(claimed)
 
 
-@cache
-def claims_by_name() -> dict[str, ProtocolProof]:
-    pairs = ((proof, proof.claims(proof.theorem(FIXED))) for proof in protocol_proofs().values())
-    return {claimed.proof: proof for proof, claims in pairs for claimed in claims}
+def has_same_meaning(claimed: Claimed) -> bool:
+    unchanged = same_entries(text_file(claimed).read_text(encoding="utf-8"), claimed.text)
+    try:
+        stored = read_stated(claimed).without(unchanged)
+        for kind in KINDS:
+            bounds = read_premises(claimed).bounds[kind] | bounds_for(claimed, kind)
+            today = formulas_of(claimed.spec, claimed.stated.without(unchanged), kind, bounds)
+            if not today.are_same_as(formulas_of(claimed.spec, stored, kind, bounds)):
+                return False
+    except SpecError:
+        return False
+    return True
 
 
-def claimed_by(name: str) -> Claimed:
-    proof = claims_by_name()[name]
-    return next(claimed for claimed in proof.claims(proof.theorem(FIXED)) if claimed.proof == name)
+def with_bases(claimed: Claimed) -> Iterator[Claimed]:
+    for base in claimed.bases:
+        yield from with_bases(base)
+    yield claimed
+
+
+def claims_by_name() -> dict[str, Claimed]:
+    """Each claim comes after its bases."""
+    return {claimed.proof: claimed for proof in protocol_proofs().values() for claimed in with_bases(proof.claim())}
 
 
 def all_names() -> list[str]:
     return list(dict.fromkeys((*claims_by_name(), *proofs())))
 
 
-def outdated_proofs(names: Iterable[str] | None = None) -> list[str]:
-    """The proofs whose code is not that for which their claims were stored. Writes nothing."""
-    return [name for name in names or all_names() if not is_stored(name)]
+def outdated_proofs(names: Iterable[str] | None = None) -> Iterator[str]:
+    """The proofs that claim something else than is stored. Writes nothing."""
+    of_specs = claims_by_name()
+    for name in names or all_names():
+        if not is_up_to_date(of_specs[name]) if name in of_specs else changed_claims(proofs()[name].stated_in):
+            yield name
 
 
-def is_stored(name: str) -> bool:
-    if name in claims_by_name():
-        return has_its_files(claimed_by(name))
-    return not changed_claims(proofs()[name].stated_in)
-
-
-def losses_of(claimed: Claimed, kind: ClaimKind) -> Iterator[str]:
-    """What a new file would no longer claim. The diff of a compressed file does not show it."""
-    file = claims_file(claimed, kind)
-    if not file.exists():
-        return
-    stored = read_claims(file)
-    for name, value in bounds_for(claimed, kind).items():
-        if value < stored.bounds.get(name, value):
-            yield f"{file.name} is stored for {name}={stored.bounds[name]}, and would be for {name}={value}"
-    yield from claims_of(claimed, kind, stored.bounds, stored.fields).losses_from(stored)
+def losses_of(claimed: Claimed) -> Iterator[str]:
+    """What new files would no longer claim."""
+    for kind, stored in read_premises(claimed).bounds.items():
+        for name, value in bounds_for(claimed, kind).items():
+            if value < stored.get(name, value):
+                yield f"the {kind} are compared at {name}={stored[name]}, and would be at {name}={value}"
+    yield from lost_claims(claimed)
 
 
 def write_claims(claimed: Claimed, *, allows_weaker: bool = False) -> bool:
-    """Replace the files of a spec that are out of date. Returns False, and writes none, if that loses too much."""
-    outdated = [kind for kind in KINDS if not is_up_to_date(claimed, kind)]
-    losses = [loss for kind in outdated for loss in losses_of(claimed, kind)]
-    if premises_file(claimed).exists():
-        losses += claimed.premises.losses_from(read_premises(claimed).premises)
+    """Returns False, and writes nothing, if that loses too much."""
+    losses = list(losses_of(claimed)) if is_stored(claimed) else []
     for loss in losses:
         print(f"{claimed.proof}: {loss}", flush=True)
     if losses and not allows_weaker:
         return False
-    for kind in outdated:
-        claims_of(claimed, kind, bounds_for(claimed, kind)).store(claims_file(claimed, kind))
-        print(f"wrote {claims_file(claimed, kind).name}", flush=True)
-    premises = msgspec.json.encode(todays_premises(claimed))
-    premises_file(claimed).write_bytes(msgspec.json.format(premises, indent=1) + b"\n")
+    stored = Stored({kind: bounds_for(claimed, kind) for kind in KINDS}, claimed.premises)
+    text_file(claimed).write_text(claimed.text, encoding="utf-8")
+    premises_file(claimed).write_bytes(msgspec.json.format(msgspec.json.encode(stored), indent=1) + b"\n")
     return True
 
 
@@ -149,9 +145,10 @@ def write_digests(name: str, *, allows_weaker: bool) -> bool:
 
 
 def write(names: Sequence[str], *, allows_weaker: bool) -> Iterator[str]:
+    of_specs = claims_by_name()
     for name in names:
-        if name in claims_by_name():
-            is_written = write_claims(claimed_by(name), allows_weaker=allows_weaker)
+        if name in of_specs:
+            is_written = write_claims(of_specs[name], allows_weaker=allows_weaker)
         else:
             is_written = write_digests(name, allows_weaker=allows_weaker)
         if not is_written:

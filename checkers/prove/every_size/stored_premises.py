@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from logproof.checkers.prove.translation.shapes import is_switch
-from logproof.specs.language import Eventually, Spec
+from logproof.specs.language import Eventually, Include, Spec
 
 ONCE: Final = "at least once"
 RECURS: Final = "again and again"
@@ -39,6 +39,8 @@ class Premises(msgspec.Struct, frozen=True):
     """The properties and the actions that the proof covers. Only searches check a spec's other properties."""
     fixed: dict[str, int] = {}
     """The bounds for which the proof covers only one value."""
+    replaced: list[str] = []
+    """The bounds and the ids of included specs that the whole replaces, such as `records.log_size=max_offset`."""
 
     def losses_from(self, stored: Premises) -> Iterator[str]:
         """A sentence for each further premise. The stored formulas notice a liveness property that is gone."""
@@ -59,6 +61,9 @@ class Premises(msgspec.Struct, frozen=True):
         for name, value in self.fixed.items():
             if stored.fixed.get(name) != value and name in stored.lowest:
                 yield f"the theorem claims less than it did; it now covers only {name}={value}"
+        for replacement in self.replaced:
+            if replacement not in stored.replaced:
+                yield f"the theorem claims less than it did; it now covers only {replacement}"
         for name, low in stored.lowest.items():
             if self.lowest.get(name, low) > low:
                 yield f"the theorem claims less than it did; it no longer covers {name}={low}"
@@ -73,7 +78,14 @@ def premises_of(spec: Spec, proved: Iterable[str], fixed: Mapping[str, int]) -> 
         [bound.name for bound in spec.bounds if is_switch(bound)],
         sorted(proved),
         dict(fixed),
+        sorted(replacement for part in spec.parts for replacement in replacements_in(part)),
     )
+
+
+def replacements_in(part: Include) -> Iterator[str]:
+    label = part.under or part.name
+    yield from (f"{label}.{name}={new!r}" for name, new in part.substitute.bounds.items())
+    yield from (f"{label}.{kind}={new.kind}" for kind, new in part.substitute.ids.items())
 
 
 def liveness_of(eventually: Eventually) -> Liveness:

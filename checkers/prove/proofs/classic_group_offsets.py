@@ -11,6 +11,7 @@ from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proofs.declared_controls import declared_controls
+from logproof.checkers.prove.proofs.group_offsets import EVERY_SIZE as OF_OFFSETS
 from logproof.specs.language import insert
 from logproof.specs.language.calls import Function
 from logproof.specs.language.instance import at
@@ -104,6 +105,7 @@ EVERY_SIZE = ProtocolProof(
         Control("generation_reused", "one_owner", GROUP_ALONE | {"max_disturbances": 2}),
         Control("unfenced_commit", "commits_come_in_turn", TWO_COMMITS),
     ),
+    builds_on=(OF_OFFSETS,),
 )
 PROOFS = (
     replace(

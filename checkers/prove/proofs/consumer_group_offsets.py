@@ -9,6 +9,7 @@ from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proofs.declared_controls import declared_controls
+from logproof.checkers.prove.proofs.group_offsets import EVERY_SIZE as OF_OFFSETS
 from logproof.specs.language.calls import Function
 from logproof.specs.language.instance import at, variants
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
@@ -137,6 +138,7 @@ EVERY_SIZE = ProtocolProof(
             WITH_COMMITS | {"max_disturbances": 2, "instances": 1},
         ),
     ),
+    builds_on=(OF_OFFSETS,),
 )
 PROOFS = (
     EVERY_SIZE.as_proof(

@@ -53,6 +53,7 @@ AS_MEMBER = ProtocolProof(
         "OFF-2.all": Control("early_auto_commit", REFINEMENT, {"members": 1, "recipe": 0}),
         "OFF-2.once": Control("epochless_commit", REFINEMENT, {"members": 1, "listener": 1}),
     },
+    builds_on=(EVERY_SIZE,),
 )
 PROOFS = (
     replace(

@@ -12,9 +12,13 @@ from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import ForEachValue, Part, Theorem
 from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proof import Proof
+from logproof.checkers.prove.proofs.classic_group_offsets import EVERY_SIZE as OF_CLASSIC_GROUPS
 from logproof.checkers.prove.proofs.classic_group_offsets import classic_theorem
+from logproof.checkers.prove.proofs.consumer_group_offsets import EVERY_SIZE as OF_CONSUMER_GROUPS
 from logproof.checkers.prove.proofs.consumer_group_offsets import ownership_theorem
+from logproof.checkers.prove.proofs.group_offsets import EVERY_SIZE as OF_OFFSETS
 from logproof.checkers.prove.proofs.group_offsets import offsets_theorem
+from logproof.checkers.prove.proofs.main_specs import PARTITION_LOG
 from logproof.specs.catalogue.hypotheses import ASSUMED_END_TO_END, IN_TURN_END_TO_END, REPLICATED_END_TO_END
 from logproof.specs.end_to_end import classic, consumer, inductive_invariant, properties
 from logproof.specs.end_to_end import spec as end_to_end
@@ -116,6 +120,13 @@ ANY_GROUP = ProtocolProof(
         ),
     },
     deep_controls=(Control("follower_out_of_range_resets", PROCESSED, ONE_MEMBER | {"resets": 1}),),
+    builds_on=(OF_OFFSETS, PARTITION_LOG),
+)
+CLASSIC = ProtocolProof(
+    "classic_end_to_end", theorem_of_classic_groups, clauses=CLAUSES, builds_on=(OF_CLASSIC_GROUPS, PARTITION_LOG)
+)
+CONSUMER = ProtocolProof(
+    "consumer_end_to_end", theorem_of_consumer_groups, clauses=CLAUSES, builds_on=(OF_CONSUMER_GROUPS, PARTITION_LOG)
 )
 STATEMENT = (
     "An acknowledged record is processed before its group's committed offset passes it. Within one ownership, records "
@@ -125,10 +136,5 @@ STATEMENT = (
 CONDITIONS = *ASSUMED_END_TO_END, REPLICATED_END_TO_END
 PROOFS = (
     ANY_GROUP.as_proof(STATEMENT, (*CONDITIONS, IN_TURN_END_TO_END)),
-    *with_each_protocol(
-        ANY_GROUP,
-        ProtocolProof("classic_end_to_end", theorem_of_classic_groups, clauses=CLAUSES),
-        ProtocolProof("consumer_end_to_end", theorem_of_consumer_groups, clauses=CLAUSES),
-        CONDITIONS,
-    ),
+    *with_each_protocol(ANY_GROUP, CLASSIC, CONSUMER, CONDITIONS),
 )

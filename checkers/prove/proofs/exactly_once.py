@@ -78,6 +78,7 @@ ANY_GROUP = ProtocolProof(
         Control("read_uncommitted", ONLY_COMMITTED),
         Control("committed_input_dropped", ALL),
     ),
+    builds_on=(end_to_end.ANY_GROUP,),
 )
 OF_PROTOCOLS = {
     "TXN-4.once": Control("torn_transaction", ONCE, WITH_AN_ABORT | {"max_disturbances": 1}),
@@ -91,8 +92,12 @@ PROOFS = (
     ),
     *end_to_end.with_each_protocol(
         ANY_GROUP,
-        ProtocolProof("classic_exactly_once", theorem_of_classic_groups, clauses=OF_PROTOCOLS),
-        ProtocolProof("consumer_exactly_once", theorem_of_consumer_groups, clauses=OF_PROTOCOLS),
+        ProtocolProof(
+            "classic_exactly_once", theorem_of_classic_groups, clauses=OF_PROTOCOLS, builds_on=(end_to_end.CLASSIC,)
+        ),
+        ProtocolProof(
+            "consumer_exactly_once", theorem_of_consumer_groups, clauses=OF_PROTOCOLS, builds_on=(end_to_end.CONSUMER,)
+        ),
         ASSUMED_EXACTLY_ONCE,
     ),
 )

@@ -6,6 +6,7 @@ from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.included import ProtocolProof
+from logproof.checkers.prove.proofs.group_offsets import EVERY_SIZE as OF_OFFSETS
 from logproof.specs.language.instance import at
 from logproof.specs.offsets.offset_coordinators import coordinators
 from logproof.specs.offsets.offset_coordinators.spec import SPEC
@@ -42,6 +43,7 @@ EVERY_SIZE = ProtocolProof(
         Control("load_activates_any_coordinator", IN_ANSWERS_OF_LEADERS),
         Control("high_watermark_missed", "active_coordinators_know_the_high_watermark"),
     ),
+    builds_on=(OF_OFFSETS,),
 )
 PROOFS = (
     replace(

@@ -164,6 +164,7 @@ EVERY_SIZE = ProtocolProof(
         Control("leads_before_registration", "log_matching", SLOW_RESTART),
         Control("any_truncation_in_gap", "leader_completeness", NO_RESTARTS | {"gaps": 1, "max_fences": 0}),
     ),
+    builds_on=(whole_protocol.SPEC.name,),
 )
 CHANGING_SETTINGS = ProtocolProof(
     "replication_settings",
@@ -173,6 +174,7 @@ CHANGING_SETTINGS = ProtocolProof(
     effects={"REP-1": NOT_STORED("leader_completeness", bounds=TWO_COPIES | {"min_insync_replicas": 1})},
     oracle=Outline.of(whole_protocol.SPEC),
     deep_controls=(Control("elr_kept_when_disabled", "leader_completeness"),),
+    builds_on=(whole_protocol.SPEC.name,),
 )
 PROOFS = (
     replace(

@@ -6,6 +6,7 @@ from typing import Any
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.obligations import Part, Theorem
 from logproof.checkers.prove.included import ProtocolProof
+from logproof.checkers.prove.proofs.replication_messages import EVERY_SIZE as OF_MESSAGES
 from logproof.checkers.prove.proofs.replication_messages import messages_theorem
 from logproof.specs.language.instance import FIXED, at
 from logproof.specs.log import partition_log
@@ -45,6 +46,7 @@ EVERY_SIZE = ProtocolProof(
         "LOG-2.total": Control("log_end_is_read", REFINEMENT, ONE_RECORD),
         "REP-2.safe": Control("log_end_is_read", REFINEMENT, ONE_RECORD),
     },
+    builds_on=(OF_MESSAGES,),
 )
 PROOFS = (
     EVERY_SIZE.as_proof(

@@ -5,16 +5,15 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.explore.property_parts.parts import parts_of
-from logproof.checkers.prove import stated_claims, weakening
+from logproof.checkers.prove import included, stated_claims, weakening
 from logproof.checkers.prove.catalogue import find_proofs, proofs
 from logproof.checkers.prove.every_size.obligations import Theorem
-from logproof.checkers.prove.every_size.stored_claims import Claims, StoredClaims, read_claims
+from logproof.checkers.prove.every_size.stored_premises import premises_of
 from logproof.checkers.prove.proof import CONTROLS, carry_out
-from logproof.checkers.prove.weakening import claims_file, lost_claims
+from logproof.checkers.prove.weakening import lost_claims
 from logproof.specs.catalogue import find_spec
 from logproof.specs.end_to_end.transactions import state as transaction_state
-from logproof.specs.language import Fairness, action
+from logproof.specs.language import Bool, Fairness, Include, Int, Nested, Record, action, compose, together
 from logproof.specs.language.instance import at
 from logproof.specs.language.joint_steps import join, steps_of
 from logproof.specs.log import partition_log
@@ -45,9 +44,13 @@ def edit_log_spec(edited, monkeypatch):
     return partition_log.SPEC
 
 
+def claimed_by(name):
+    return included.claim_of_spec(name) if name == "whole_replication" else proofs()[name].run.claim()
+
+
 def claimed_with(spec):
     """The claims of the proof with the spec's name, if that proof were about this version of the spec."""
-    claimed = derived_claims.claimed_by(spec.name)
+    claimed = claimed_by(spec.name)
     theorem = claimed.theorem
     instance = at(spec, **{name: theorem.instance.bounds[name] for name in theorem.fixed})
     if theorem.part is None and spec.invariants != claimed.spec.invariants:
@@ -55,12 +58,12 @@ def claimed_with(spec):
     return replace(claimed, theorem=replace(theorem, instance=instance))
 
 
-def problems_of(spec, kind="properties"):
-    return [problem.partition(";")[0] for problem in lost_claims(claimed_with(spec), kind)]
+def problems_of(spec):
+    return [problem.partition(";")[0] for problem in lost_claims(claimed_with(spec))]
 
 
 def losses_of(proof):
-    return weakening.weakened_claims(derived_claims.claimed_by(proof))
+    return weakening.weakened_claims(claimed_by(proof))
 
 
 @pytest.mark.parametrize(
@@ -76,7 +79,7 @@ def test_a_new_property_is_no_loss_and_an_old_one_must_stay():
     assert "consumers_see_the_log is gone" in problems_of(spec)
     larger = replace(partition_log.SPEC, invariants=(*partition_log.SPEC.invariants, stronger))
     assert problems_of(larger) == []
-    assert not derived_claims.has_its_files(claimed_with(larger))
+    assert not derived_claims.is_up_to_date(claimed_with(larger))
 
 
 RECEIVE = partition_log.consumer_receive
@@ -104,11 +107,81 @@ def test_an_action_may_only_get_further_steps(edited, monkeypatch):
     monkeypatch.setattr(edited, "__name__", "consumer_receive")
     actions = (edited if one is RECEIVE else one for one in partition_log.SPEC.actions)
     lost = [] if edited is with_further_steps else ["the theorem about consumer_receive claims less than it did"]
-    assert problems_of(replace(partition_log.SPEC, actions=tuple(actions)), "steps") == lost
+    assert problems_of(replace(partition_log.SPEC, actions=tuple(actions))) == lost
 
 
-def test_a_composed_spec_has_its_stored_steps():
-    assert problems_of(find_spec("end_to_end"), "steps") == []
+@pytest.mark.parametrize("name", ["partition_log", "new_coordinator", "replication_refines_log"])
+def test_a_stored_text_means_what_its_spec_does(name):
+    assert list(lost_claims(claimed_by(name), deep=True)) == []
+
+
+def test_a_claim_is_the_code_of_its_own_steps():
+    text = weakening.text_file(claimed_by("end_to_end")).read_text(encoding="utf-8")
+    assert "member_process = together(part('group_offsets.member_process'), process_record)" in text
+    assert "def process_record(" in text
+    assert "def member_process(" not in text
+
+
+@action()
+def changes_nothing(s):
+    return s.high_watermark >= 0
+
+
+def composed_with(part, *own_actions):
+    """The claim of a spec that includes a version of `partition_log`, and counts how often it delivers."""
+    log = Include(part, under="log")
+
+    class State(Record):
+        log = Nested(part.state)
+        has_received = Bool()
+
+    def note_delivery(s):
+        s.has_received = True
+
+    actions = together(log["consumer_receive"], note_delivery), *(one(log) for one in own_actions)
+    whole = compose(log, name="whole", doc="A log.", state=State, actions=actions)
+    return weakening.Claimed("whole", Theorem(at(whole), whole.invariants), (claimed_with(part),))
+
+
+def with_receive(edited, monkeypatch):
+    monkeypatch.setattr(edited, "__name__", "consumer_receive")
+    actions = (edited if one is RECEIVE else one for one in partition_log.SPEC.actions)
+    return replace(partition_log.SPEC, actions=tuple(actions))
+
+
+def test_a_change_of_a_part_does_not_touch_the_whole_but_a_loss_counts_for_both(copied_claims, monkeypatch):
+    assert derived_claims.write_claims(composed_with(partition_log.SPEC))
+    larger = composed_with(replace(partition_log.SPEC, actions=(*partition_log.SPEC.actions, changes_nothing)))
+    assert [derived_claims.is_up_to_date(one) for one in (larger, *larger.bases)] == [True, False]
+    assert weakening.weakened_claims(larger) == []
+    stricter = composed_with(with_receive(with_a_stricter_guard, monkeypatch))
+    assert stricter.text.encode() == copied_claims()["whole.claim"]
+    (loss,) = weakening.weakened_claims(stricter)
+    assert loss.startswith("the theorem about consumer_receive claims less than it did")
+
+
+def is_never(s):
+    return s.has_received and not s.has_received
+
+
+@pytest.mark.usefixtures("copied_claims")
+def test_the_whole_must_not_add_a_guard_to_an_action_that_it_took_as_it_was():
+    assert derived_claims.write_claims(composed_with(partition_log.SPEC))
+    (loss,) = lost_claims(composed_with(partition_log.SPEC, lambda log: together(log["log_commit"], is_never)))
+    assert loss.startswith("the theorem about log_commit claims less than it did")
+
+
+def test_the_type_of_a_parameter_is_part_of_the_claim(monkeypatch):
+    monkeypatch.setitem(RECEIVE.domains, "offset", Int(0, 0))
+    assert problems_of(replace(partition_log.SPEC)) != []
+
+
+def test_the_whole_must_not_fix_a_further_bound_of_a_part():
+    claimed = claimed_by("end_to_end")
+    group, *others = claimed.spec.parts
+    spec = replace(claimed.spec, parts=(replace(group, bounds={"max_faults": 0}), *others))
+    (loss,) = premises_of(spec, claimed.premises.proved, claimed.premises.fixed).losses_from(claimed.premises)
+    assert loss.endswith("it now covers only group_offsets.max_faults=0")
 
 
 def begins_with_a_position(s):
@@ -118,25 +191,27 @@ def begins_with_a_position(s):
 
 def test_the_initial_states_must_stay():
     spec = replace(partition_log.SPEC, initial=begins_with_a_position)
-    assert problems_of(spec, "steps") == ["the theorem about the initial states claims less than it did"]
+    assert problems_of(spec) == ["the theorem about the initial states claims less than it did"]
 
 
-def test_a_proof_compares_the_steps_only_if_the_code_has_changed(monkeypatch):
-    compared = []
-    monkeypatch.setattr(weakening, "lost_claims", lambda spec, kind: compared.append(kind) or lost_claims(spec, kind))
-    assert (losses_of("partition_log"), compared) == ([], [])
-    monkeypatch.setattr(with_a_stricter_guard, "__name__", "consumer_receive")
-    actions = (with_a_stricter_guard if one is RECEIVE else one for one in partition_log.SPEC.actions)
-    monkeypatch.setattr(partition_log, "SPEC", replace(partition_log.SPEC, actions=tuple(actions)))
+def test_a_proof_compares_only_the_code_that_has_changed(monkeypatch):
+    compared = set()
+    formulas_of = weakening.formulas_of
+    monkeypatch.setattr(
+        weakening, "formulas_of", lambda *given: compared.update(given[1].actions) or formulas_of(*given)
+    )
+    assert (losses_of("partition_log"), compared) == ([], set())
+    monkeypatch.setattr(partition_log, "SPEC", with_receive(with_a_stricter_guard, monkeypatch))
     (loss,) = losses_of("partition_log")
     assert loss.startswith("the theorem about consumer_receive claims less than it did")
+    assert compared == {"consumer_receive"}
 
 
-def test_the_digest_has_what_a_joint_step_calls_in_another_module(monkeypatch):
+def test_the_text_has_what_a_joint_step_calls_in_another_module(monkeypatch):
     spec = find_spec("exactly_once_processing")
-    assert weakening.digest_of_claims(claimed_with(spec)) == weakening.read_premises(claimed_with(spec)).digest
+    before = claimed_with(spec).text
     monkeypatch.setattr(transaction_state, "is_stable", is_undisturbed)
-    assert weakening.digest_of_claims(claimed_with(spec)) != weakening.read_premises(claimed_with(spec)).digest
+    assert claimed_with(spec).text != before
 
 
 def excuses_all_outputs(s):
@@ -144,11 +219,11 @@ def excuses_all_outputs(s):
         s.outputs[offset] = 1
 
 
-def test_the_digest_has_each_function_of_the_initial_state():
+def test_the_text_has_each_function_of_the_initial_state():
     spec = find_spec("exactly_once_processing")
     *of_part, _ = steps_of(spec.initial)
     edited = replace(spec, initial=join([*of_part, excuses_all_outputs], "initial", is_initial=True))
-    assert weakening.digest_of_claims(claimed_with(edited)) != weakening.read_premises(claimed_with(spec)).digest
+    assert claimed_with(edited).text != claimed_with(spec).text
 
 
 def lost_premises(**changes):
@@ -231,7 +306,7 @@ def allows_any_step(before, after):
 
 
 def test_a_refinement_that_allows_more_is_a_loss(monkeypatch):
-    claimed = derived_claims.claimed_by("replication_refines_log")
+    claimed = claimed_by("replication_refines_log")
     monkeypatch.setattr(allows_any_step, "__name__", "refines_partition_log")
     weaker = replace(claimed, theorem=replace(claimed.theorem, step_properties=(allows_any_step,)))
     assert weakening.weakened_claims(weaker)[0].startswith("refines_partition_log claims less than it did")
@@ -241,7 +316,7 @@ def test_a_refinement_that_allows_more_is_a_loss(monkeypatch):
     ("change", "loss"), [({"step_properties": ()}, "it no longer covers "), ({"fixed": ("keys",)}, "covers only keys=")]
 )
 def test_a_proof_keeps_its_properties_and_its_open_bounds(change, loss):
-    claimed = derived_claims.claimed_by("partition_log")
+    claimed = claimed_by("partition_log")
     assert loss in weakening.weakened_claims(replace(claimed, theorem=replace(claimed.theorem, **change)))[0]
 
 
@@ -269,10 +344,14 @@ def copied_claims(tmp_path, monkeypatch):
     return lambda: {file.name: file.read_bytes() for file in tmp_path.iterdir()}
 
 
+def outdated():
+    return list(derived_claims.outdated_proofs(["partition_log"]))
+
+
 def test_the_tool_stores_a_weaker_property_only_on_request(copied_claims, monkeypatch, capsys):
     before = copied_claims()
     spec = edit_log_spec(with_an_excuse, monkeypatch)
-    assert derived_claims.outdated_proofs(["partition_log"]) == ["partition_log"]
+    assert outdated() == ["partition_log"]
     assert regenerate.main(["claims", "--only", "partition_log"]) == 1
     assert copied_claims() == before
     assert "--allow-weaker" in capsys.readouterr().out
@@ -281,95 +360,31 @@ def test_the_tool_stores_a_weaker_property_only_on_request(copied_claims, monkey
     loss = capsys.readouterr().out.splitlines()[2]  # after the kind and the part
     assert loss.startswith("partition_log: consumers_see_the_log claims less than it did; it no longer excludes ")
     assert "high_watermark=2" in loss
-    assert problems_of(spec) == derived_claims.outdated_proofs(["partition_log"]) == []
+    assert problems_of(spec) == outdated() == []
 
 
 @pytest.mark.parametrize(("edited", "is_outdated"), [(rewritten, False), (stronger, True)])
-def test_the_tool_replaces_a_file_only_if_its_meaning_changes(edited, is_outdated, copied_claims, monkeypatch):
+def test_a_claim_is_out_of_date_only_if_its_meaning_changes(edited, is_outdated, copied_claims, monkeypatch):
     before = copied_claims()
     edit_log_spec(edited, monkeypatch)
-    assert derived_claims.outdated_proofs(["partition_log"]) == ["partition_log"]
-    assert copied_claims() == before
-    assert regenerate.main(["claims", "--only", "partition_log"]) == 0
-    changed = {name for name, content in copied_claims().items() if content != before[name]}
-    assert bool(changed - {"partition_log.premises.json"}) == is_outdated
-    assert derived_claims.outdated_proofs(["partition_log"]) == []
+    assert bool(outdated()) == is_outdated
+    monkeypatch.setattr(derived_claims, "all_names", lambda: ["partition_log"])
+    assert regenerate.main(["claims"]) == 0
+    assert (copied_claims()["partition_log.claim"] != before["partition_log.claim"]) == is_outdated
+    assert outdated() == []
 
 
 @pytest.mark.usefixtures("copied_claims")
 def test_lower_bounds_are_a_loss(monkeypatch, capsys):
     monkeypatch.setattr(derived_claims, "BOUNDS_OF_PROPERTIES", {})
     assert regenerate.main(["claims", "--only", "partition_log"]) == 1
-    assert "stored for log_size=3, and would be for log_size=2" in capsys.readouterr().out
+    assert "compared at log_size=3, and would be at log_size=2" in capsys.readouterr().out
 
 
 @pytest.mark.deep
-def test_the_stored_claims_are_up_to_date():
-    assert derived_claims.outdated_proofs() == []
-    for claimed in map(derived_claims.claimed_by, derived_claims.claims_by_name()):
-        assert all(derived_claims.is_up_to_date(claimed, kind) for kind in weakening.KINDS), claimed.proof
-
-
-OWN_MODULES = {
-    "partition_log": "log",
-    "whole_replication": "replication",
-    "group_offsets": "offsets",
-    "classic_group_offsets": "rebalancing",
-    "consumer_group_offsets": "rebalancing",
-    "end_to_end": "end_to_end",
-    "exactly_once_processing": "end_to_end",
-}
-MAY_BE_DROPPED = {
-    # Without it, the index is -1. That is a fault, so the property is false in the same states.
-    "partition_log": {("consumers_see_the_log", "0 < reader.position")},
-    "exactly_once_processing": {("committed_inputs_have_an_output", "output.transaction != NONE")},
-    "consumer_group_offsets": {
-        # At these bounds, each follows from the other conditions of its property.
-        ("owner_may_commit", "is_assigned"),
-        ("returning_members_are_admitted", "instance_id != 0"),
-        ("members_wait_only_for_others", "other != m"),
-        # They matter only with renumbered=1, which merges states of a search and is not proved.
-        ("fenced_heartbeats_change_nothing", "0 < new"),
-        ("fenced_heartbeats_change_nothing", "new < old"),
-        ("fenced_heartbeats_change_nothing", "old < before.epoch"),
-    },
-    # Four assumptions repeat it, so that a run whose members commit last is not counted as excused.
-    "end_to_end": {("records_are_processed_at_most_once", "s.offsets.commits_first")},
-}
-"""The conditions without which a property is no weaker at the stored bounds, by their property and their text."""
-
-
-def unnoticed_parts(spec, promise, parts, kind):
-    """The conditions of a property without which its stored formula still follows."""
-    stored = read_claims(claims_file(claimed_with(spec), kind))
-    name = promise.__name__
-    stored_alone = StoredClaims(stored.bounds, stored.fields, {name: stored.formulas[name]})
-    by_kind = ([], [promise]) if promise in spec.step_properties else ([promise], [])
-    claims = Claims(replace(spec, liveness=()), stored.bounds)
-    claims.add_properties(*by_kind)
-    assert list(claims.losses_from(stored_alone)) == []
-    for part in parts:
-        own_copy = claims.symbolic.rebind(part.function)
-        code = own_copy.__code__
-        own_copy.__code__ = part.code_without
-        claims.add_properties(*by_kind)
-        own_copy.__code__ = code
-        if not any("claims less" in loss for loss in claims.losses_from(stored_alone)):
-            yield part
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize("spec_name", OWN_MODULES)
-def test_dropping_any_condition_of_any_property_is_noticed(spec_name):
-    spec = find_spec(spec_name)
-    unnoticed = set()
-    promises = (*spec.invariants, *spec.step_properties)
-    own = [one for one in promises if one.__module__.startswith(f"logproof.specs.{OWN_MODULES[spec_name]}")]
-    assert own
-    for promise in own:
-        parts = parts_of(promise)
-        assert parts
-        for kind in "properties", "plain_properties":
-            parts = list(unnoticed_parts(spec, promise, parts, kind))
-        unnoticed |= {(promise.__name__, part.text) for part in parts}
-    assert unnoticed == MAY_BE_DROPPED.get(spec_name, set())
+def test_each_stored_text_means_the_same_as_its_spec():
+    for claimed in derived_claims.claims_by_name().values():
+        for kind in weakening.KINDS:
+            bounds = weakening.stored_bounds(claimed, kind)
+            stored = weakening.formulas_of(claimed.spec, weakening.read_stated(claimed), kind, bounds)
+            assert weakening.formulas_of(claimed.spec, claimed.stated, kind, bounds).are_same_as(stored), claimed.proof
