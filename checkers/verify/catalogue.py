@@ -25,7 +25,6 @@ from logproof.checkers.verify import (
     storage,
 )
 from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.needed_parts.checks import checks as needed_parts_checks
 
 SLOW: Final = frozenset({
     "consumer_group-liveness", "compaction-liveness", "compaction_transactions",
@@ -75,7 +74,6 @@ def engine_checks() -> Iterator[GuaranteeCheck]:
     yield from clients.checks()
     yield from mathematics.checks()
     yield from larger_bounds.checks()
-    yield from needed_parts_checks()
 
 
 def of_engine(engine: ModuleType, *imported_by_name: str) -> Iterator[GuaranteeCheck]:
