@@ -9,17 +9,15 @@ from pathlib import Path
 import pytest
 
 from logproof import simulator
-from logproof.checkers.counterexample.file_format import load
-from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.host.load_spec import instantiate, load_spec
 from logproof.checkers.results.verdict import Holds, Violated
 from logproof.reports.counterexample import draw
+from logproof.reports.gallery.variants import entry_of
 from tests.command_line import logproof
 
 DOCS = Path(__file__).parent.parent / "docs"
-GALLERY = DOCS.parent / "reports" / "gallery"
 DRAWING = re.compile(r"```text\nlogproof replay (\S+)\n.*?```", re.DOTALL)
 PAGES_WITH_DRAWINGS = sorted(page for page in DOCS.rglob("*.md") if DRAWING.search(page.read_text(encoding="utf-8")))
 
@@ -56,6 +54,7 @@ def test_the_example_of_a_refinement_commits_one_record_at_a_time(tmp_path, step
     assert logproof("explore", f"{tmp_path / 'log.py'}:SPEC", "--set", "size=5")[0] == code
 
 
+@pytest.mark.derived
 @pytest.mark.parametrize("page", PAGES_WITH_DRAWINGS, ids=lambda page: page.stem)
 def test_drawings_are_what_the_commands_above_them_print(page: Path, request: pytest.FixtureRequest) -> None:
     text = page.read_text(encoding="utf-8")
@@ -65,6 +64,7 @@ def test_drawings_are_what_the_commands_above_them_print(page: Path, request: py
     assert drawn == text
 
 
+@pytest.mark.derived
 def test_the_picture_of_the_readme_is_its_counterexample(tmp_path: Path, request: pytest.FixtureRequest) -> None:
     folder = DOCS / "images" if request.config.getoption("--rewrite-scenarios") else tmp_path
     drawn = folder / "lost-record.svg"
@@ -85,8 +85,7 @@ def test_the_readme_shows_at_most_six_commands():
 
 def table_of(name: str) -> str:
     """The table of a counterexample in the gallery, as it is drawn now."""
-    replayed = replay(load(GALLERY / f"{name}.json"))
-    assert isinstance(replayed, Replayed)
+    replayed = entry_of(name)
     drawing = draw(replayed.instance, replayed.violated)
     return "\n".join(line.rstrip() for line in drawing.splitlines() if "│" in line or "┼" in line)
 

@@ -1,4 +1,4 @@
-"""Each test is in a tier, and each tier keeps its budget. No test here measures a time."""
+"""Each test is in a tier, and at a release each tier keeps its budget. No test here measures a time."""
 
 import json
 import shutil
@@ -17,18 +17,20 @@ ADVICE = "run `python tools/regenerate.py times` on an idle machine"
 
 @pytest.fixture
 def tests_by_tier(request):
-    if request.config.option.tier is None or request.config.args_source is not pytest.Config.ArgsSource.TESTPATHS:
-        pytest.skip("it needs all tests: pytest --tier ci -k test_tiers")
+    if request.config.args_source is not pytest.Config.ArgsSource.TESTPATHS:
+        pytest.skip("it needs all tests: pytest -m derived")
     by_tier = {}
     for item, tier in request.config.stash[tiers.TIERS].items():
         by_tier.setdefault(tier, []).append(item)
     return by_tier
 
 
+@pytest.mark.derived
 def test_each_case_has_a_recorded_time_and_so_a_tier(tests_by_tier):
     assert tiers.without_record(item for items in tests_by_tier.values() for item in items) == [], ADVICE
 
 
+@pytest.mark.derived
 @pytest.mark.parametrize("tier", BUDGETS)
 def test_a_tier_keeps_its_budget(tier, tests_by_tier):
     assert 0 < tiers.recorded_seconds(tests_by_tier[tier]) <= BUDGETS[tier]
@@ -55,7 +57,7 @@ def selected_by(pytester, monkeypatch):
     """A project with one file of each tier. The second case of each has been slow."""
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     shutil.copytree(ROOT / "tools", pytester.path / "tools")
-    pytester.makeini(f"[pytest]\ntestpaths = tests\nmarkers = slow\naddopts = -m '{tiers.USUAL_MARKERS}'")
+    pytester.makeini(f"[pytest]\ntestpaths = tests\nmarkers =\n slow\n derived\naddopts = -m '{tiers.USUAL_MARKERS}'")
     pytester.makepyfile(**{"tests/model/test_a": CASES, "tests/other/test_b": CASES, "tests/conftest": CONFTEST})
     shutil.copy(tiers.__file__, pytester.path / "tests")
     slow = dict.fromkeys(("tests/model/test_a.py::test_it[2]", "tests/other/test_b.py::test_it[2]"), 3)
@@ -79,3 +81,13 @@ def test_the_recorded_time_decides_the_tier(selected_by, arguments, cases):
 def test_plain_pytest_imports_no_other_file(selected_by, pytester):
     pytester.makepyfile(**{"tests/other/test_c": "raise ImportError"})
     assert selected_by() == ["a[1]"]
+
+
+def test_a_test_of_a_derived_file_runs_only_on_request(selected_by, pytester):
+    pytester.makepyfile(**{"tests/model/test_c": CASES.replace("@", "@pytest.mark.derived\n@")})
+    assert (selected_by(), selected_by("-m", "derived")) == (["a[1]"], ["c[1]", "c[2]"])
+
+
+def test_without_recorded_times_no_test_is_left_out(selected_by, pytester):
+    (pytester.path / "tests" / "times.json").unlink()
+    assert selected_by() == ["a[1]", "a[2]"]

@@ -5,9 +5,10 @@
 | plain | `pytest` | the guarantees of the core, and the quick tests in `PLAIN` |
 | ci | `pytest --tier ci`, in `.ci/run` | all other tests under two seconds, and those in `NEVER_SLOW` |
 | release | `pytest --long`, in `.ci/release` | the tests that are `slow`, `deep` or `real` |
+| derived | `pytest -m derived`, in `.ci/release` | whether caches and generated pages are fresh, and the budgets |
 
-Nobody writes the marker `slow`: a case gets it if its recorded time is two seconds or more. Times are relative to a
-fixed piece of work, as the costs of checks are.
+Nobody writes the marker `slow`: a case gets it if its recorded time is two seconds or more. A new test has no recorded
+time, and so is in one of the first two tiers. Times are relative to a fixed piece of work, as the costs of checks are.
 """
 
 import json
@@ -57,7 +58,6 @@ NEVER_SLOW = (
     "tests/test_plain_code.py",
     "tests/test_reference.py",
     "tests/test_source_rules.py",
-    "tests/test_specs_page.py",
     "tests/test_workflows.py",
 )
 """CI has them however long they take: the scenarios, the pins, the tables, and the sample that guards the cache."""
@@ -85,7 +85,7 @@ def pytest_configure(config):
 
 @cache
 def recorded_times():
-    return json.loads(TIMES.read_text(encoding="utf-8"))
+    return json.loads(TIMES.read_bytes()) if TIMES.exists() else {"quick": {}, "slow": {}}
 
 
 def is_plain(config):
@@ -113,6 +113,8 @@ def is_slow(item):
 
 def tier_of(item):
     markers = {marker.name for marker in item.iter_markers()}
+    if "derived" in markers:
+        return "derived"
     if markers & {"slow", "deep", "real", "in_verify"}:
         return "release"
     return "plain" if item.nodeid.startswith(PLAIN) and "gate" not in markers else "ci"
@@ -136,9 +138,11 @@ def select_tier(config, items):
     """Call this once all markers are set."""
     tiers = config.stash[TIERS] = {item: tier_of(item) for item in items}
     wanted = "plain" if is_plain(config) else config.option.tier
-    if wanted is not None:
-        config.hook.pytest_deselected(items=[item for item in items if tiers[item] != wanted])
-        items[:] = [item for item in items if tiers[item] == wanted]
+    selected = {wanted} if wanted else {"plain", "ci", "release"}
+    if "derived" in config.option.markexpr:
+        selected.add("derived")
+    config.hook.pytest_deselected(items=[item for item in items if tiers[item] not in selected])
+    items[:] = [item for item in items if tiers[item] in selected]
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -154,7 +158,11 @@ def pytest_terminal_summary(terminalreporter, config):
 def without_record(items):
     """The functions of which some case has no recorded time, so that nobody knows its tier."""
     times = recorded_times()
-    timed = (item for item in items if not is_check(item) and not any(map(item.get_closest_marker, ("deep", "real"))))
+    timed = (
+        item
+        for item in items
+        if not is_check(item) and not any(map(item.get_closest_marker, ("deep", "real", "derived")))
+    )
     known = times["slow"].keys() | times["quick"].keys()
     return sorted({function_of(item.nodeid) for item in timed if not {item.nodeid, function_of(item.nodeid)} & known})
 

@@ -1,8 +1,10 @@
 """Writes the files that are derived from the code, as far as they are out of date.
 
-python tools/regenerate.py                           all that is out of date
+Only the claims must follow each change. All other kinds are refreshed for a release, on an idle machine.
+
+python tools/regenerate.py claims                    what the proofs claim
+python tools/regenerate.py                           all that is out of date; this also checks the budgets
 python tools/regenerate.py --check                   only name it, and exit with 1 if there is any
-python tools/regenerate.py gallery pages             only some kinds
 python tools/regenerate.py hints --only end_to_end   one part, even if it is up to date
 """
 

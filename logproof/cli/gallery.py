@@ -7,9 +7,11 @@ from logproof.checkers.host.files.outputs import PAGE, check_output, write_outpu
 from logproof.checkers.results.quantity import quantity
 from logproof.cli.options import add_verbose
 from logproof.cli.report import Report, emit, text_aside
-from logproof.reports.gallery import FOLDER
+from logproof.reports.gallery import FOLDER, path_of
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import variants
+lazy from logproof.checkers.counterexample.file_format import load
+lazy from logproof.reports.gallery.variants import current_names, entry_of, expected_by_name, searched_file
 lazy from logproof.reports.pages.counterexample import counterexample_page, index_page
 
 
@@ -19,9 +21,9 @@ def add(parser: ArgumentParser) -> None:
 
 
 def describe(name: str) -> dict[str, object]:
-    from logproof.checkers.counterexample.file_format import load  # noqa: PLC0415 - a list of names reads no file
-
-    counterexample = load(FOLDER / f"{name}.json")
+    expected = expected_by_name(name)
+    assert expected is not None
+    counterexample = load(path if (path := path_of(expected)).exists() else searched_file(expected))
     variant = variants(find_spec(counterexample.subject))[counterexample.variant]
     bug = " ".join(variant.doc.split())
     length = f"{quantity(counterexample.depth, 'step')}{'' if counterexample.loop is None else ', and a loop'}"
@@ -35,7 +37,8 @@ def describe(name: str) -> dict[str, object]:
 
 
 def run(arguments: Namespace) -> int:
-    names = sorted(path.stem for path in FOLDER.glob("*.json"))
+    is_only_list = not (arguments.html or arguments.verbose or arguments.json)  # it needs no spec
+    names = sorted(path.stem for path in FOLDER.glob("*.json")) if is_only_list else current_names()
     if arguments.html is not None:
         with text_aside(arguments):
             write_pages(arguments.html, names)
@@ -51,16 +54,13 @@ def lines(names: list[str], *, is_verbose: bool) -> list[str]:
 
 
 def write_pages(folder: Path, names: list[str]) -> None:
-    from logproof.checkers.counterexample.file_format import load  # noqa: PLC0415
-    from logproof.checkers.counterexample.replay import Replayed, replay  # noqa: PLC0415
 
     folder.mkdir(parents=True, exist_ok=True)
     for name in (*names, "index"):
         check_output(folder / f"{name}.html", PAGE)
     entries = []
     for name in names:
-        replayed = replay(load(FOLDER / f"{name}.json"))
-        assert isinstance(replayed, Replayed), f"{name}: {replayed}"
+        replayed = entry_of(name)
         page = counterexample_page(replayed.instance, replayed.violated, f"logproof replay {name}")
         write_output(folder / f"{name}.html", PAGE, page.encode())
         entries.append((name, replayed.instance, replayed.violated))

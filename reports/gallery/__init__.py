@@ -1,6 +1,6 @@
-"""The gallery: a shortest counterexample for every variant. The tests replay and check all of them.
+"""The gallery: a shortest counterexample for every variant.
 
-`python tools/regenerate.py gallery` creates it again.
+`python tools/regenerate.py gallery` writes the files for a release. `variants` does without one that is stale.
 """
 
 from pathlib import Path

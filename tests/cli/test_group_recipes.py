@@ -15,6 +15,7 @@ RECIPE = "simulate", "rebalance", "--recipe"
 DRAWING = re.compile(r"```text\n.*?```", re.DOTALL)
 
 
+@pytest.mark.derived
 def test_the_drawing_in_the_docs_is_what_the_command_prints(
     monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> None:

@@ -1,6 +1,6 @@
 """Each included counterexample begins with what has happened."""
 
-from logproof.reports.gallery import FOLDER
+from logproof.reports.gallery.variants import current_names
 from logproof.specs.catalogue import find_spec
 from logproof.specs.catalogue.harms import CAUSES
 from logproof.specs.language.properties import properties
@@ -8,7 +8,7 @@ from tests.command_line import logproof
 
 
 def test_each_property_of_the_gallery_has_a_harm():
-    cases = [path.stem.split("-") for path in FOLDER.glob("*.json")]
+    cases = [name.split("-") for name in current_names()]
     for spec, _, broken in cases:
         harms = {name.replace(" ", "_"): promise.harm for name, promise in properties(find_spec(spec)).items()}
         assert harms[broken], f'end the docstring of {broken} with a paragraph "Harm: ..."'

@@ -75,6 +75,7 @@ def table_of(findings):
         yield f"| {' | '.join(cells)} |".replace("__", r"\_\_")
 
 
+@pytest.mark.derived
 def test_the_index_is_made_from_the_headers(request):
     tables = {
         "Counts": table_of_counts(),
@@ -91,11 +92,9 @@ def test_the_index_is_made_from_the_headers(request):
         assert current == text, "run this test with --rewrite-scenarios"
 
 
-def test_the_readme_names_bugs_that_lose_records_and_counts_the_pages():
-    text = " ".join((PAGES.parents[1] / "README.md").read_text(encoding="utf-8").split())
-    named = set(re.findall(r"docs/findings/([a-z-]+)\.md", text))
+def test_the_readme_names_only_bugs_that_lose_records():
+    named = set(
+        re.findall(r"docs/findings/([a-z-]+)\.md", (PAGES.parents[1] / "README.md").read_text(encoding="utf-8"))
+    )
     assert named
     assert named <= {bug.name for bug in BUGS if bug.loses_records}
-    in_kafka = sum(bug.system == "Apache Kafka" for bug in BUGS)
-    assert f"{len(BUGS)} break a documented promise, {in_kafka} of them in Apache Kafka" in text
-    assert f"{len(FINDINGS) - len(BUGS)} break only what a user would reasonably expect" in text

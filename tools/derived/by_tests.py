@@ -21,6 +21,7 @@ TESTS_OF_PAGES: Final = (
     "tests/cli/test_group_recipes.py::test_the_drawing_in_the_docs_is_what_the_command_prints",
 )
 """Each compares a page with the code, and writes that page with `--rewrite-scenarios`."""
+OF_PAGES: Final = "derived or not (deep or real)"
 FAILED_TEST: Final = re.compile(r"^(?:FAILED|ERROR) (\S+?(?:\[.*?\])?)(?: - .*)?$", re.MULTILINE)
 WITHOUT_RECORD: Final = re.compile(r"^no recorded time: (.+)$", re.MULTILINE)
 
@@ -35,11 +36,11 @@ def run_pytest(*arguments: str) -> str:
 
 
 def find_outdated_pages() -> list[str]:
-    return FAILED_TEST.findall(run_pytest("-m", "not deep and not real", *TESTS_OF_PAGES))
+    return FAILED_TEST.findall(run_pytest("-m", OF_PAGES, *TESTS_OF_PAGES))
 
 
 def write_pages(tests: Sequence[str]) -> Iterator[str]:
-    for test in FAILED_TEST.findall(run_pytest("-m", "not deep and not real", "--rewrite-scenarios", *tests)):
+    for test in FAILED_TEST.findall(run_pytest("-m", OF_PAGES, "--rewrite-scenarios", *tests)):
         yield f"{test} still fails; pytest says why"
 
 
@@ -55,8 +56,12 @@ def find_untimed_tests() -> list[str]:
 def record_times(tests: Sequence[str]) -> Iterator[str]:
     for test in FAILED_TEST.findall(run_pytest("--record-times", *tests)):
         yield f"{test} fails"
-    for test in FAILED_TEST.findall(run_pytest("--tier", "ci", "-k", "test_a_tier_keeps_its_budget")):
-        yield f"{test} fails with the new times; make a test faster, or move one to the long tests"
+    yield from exceeded_budgets()
+
+
+def exceeded_budgets(*files: str) -> Iterator[str]:
+    for test in FAILED_TEST.findall(run_pytest("-m", "derived", "-k", "keeps_its_budget", *files)):
+        yield f"{test} fails with the new times; make something faster, or move it to a larger budget"
 
 
 PAGES = DerivedFiles(lambda: TESTS_OF_PAGES, find_outdated_pages, write_pages)

@@ -20,6 +20,7 @@ from logproof.checkers.verify.results.runner import run_checks
 from logproof.cli.verify import results_folder
 from logproof.cli.verify_selection import select_checks
 from tools.derived import DerivedFiles
+from tools.derived.by_tests import exceeded_budgets
 from tools.fixed_work import seconds_of_fixed_work
 
 
@@ -49,6 +50,7 @@ def write(names: Sequence[str]) -> Iterator[str]:
             costs[check.name] = max(round(seconds * tenths_per_second_here), 1)
     COSTS.write_text(f"{json.dumps(costs, indent=0, sort_keys=True)}\n", encoding="utf-8")
     stored_costs.cache_clear()
+    yield from exceeded_budgets("tests/checkers/verify/test_budgets.py")
 
 
 COSTS_OF_CHECKS = DerivedFiles(checks_with_a_budget, find_outdated, write)

@@ -26,4 +26,4 @@ class SceneCover(msgspec.Struct, frozen=True):
 
 @cache
 def read_cover() -> Mapping[str, SceneCover]:
-    return msgspec.json.decode(COVER.read_bytes(), type=dict[str, SceneCover])
+    return msgspec.json.decode(COVER.read_bytes(), type=dict[str, SceneCover]) if COVER.exists() else {}

@@ -1,4 +1,4 @@
-"""What each check costs. That decides the order of the checks and their shards, and a test adds it up for each budget.
+"""What each check costs. That decides the order of the checks and their shards, and a release's budgets add it up.
 
 A cost is the time of a check with an empty cache, on a machine that does `fixed_work` in one second. So the costs that
 different machines record fit together. `tools/regenerate.py` writes them.
@@ -19,7 +19,7 @@ USUAL_SECONDS: Final = 0.2
 
 @cache
 def stored_costs() -> dict[str, int]:
-    return msgspec.json.decode(COSTS.read_bytes(), type=dict[str, int])
+    return msgspec.json.decode(COSTS.read_bytes(), type=dict[str, int]) if COSTS.exists() else {}
 
 
 def expected_seconds(check: str) -> float:

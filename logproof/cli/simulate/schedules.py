@@ -7,8 +7,6 @@ from argparse import Namespace
 from collections.abc import Iterator
 from dataclasses import dataclass, fields
 
-from logproof.checkers.counterexample.file_format import load
-from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.host.clock import now
 from logproof.checkers.reference.replication.schedules.client_check import ClientProblem, problem_after
 from logproof.checkers.reference.replication.schedules.counterexamples import Followed, follow
@@ -20,7 +18,7 @@ from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.report import Report, emit, print_text
 from logproof.cli.simulate.run_report import report_violation
 from logproof.model.cluster.switches import NO_BUGS, Switches
-from logproof.reports.gallery import FOLDER
+from logproof.reports.gallery.variants import current_names, entry_of
 from logproof.reports.text_table import ruled_table
 from logproof.specs.language.instance import at
 from logproof.specs.replication.small import messages as protocol
@@ -65,18 +63,17 @@ def run_counterexamples(arguments: Namespace) -> int:
 def check_counterexamples(bug: str | None) -> Iterator[CheckedSchedule]:
     """The counterexamples in the gallery of bugs that the cluster can have."""
     cluster_bugs = {switch.name for switch in fields(Switches)}
-    for path in sorted(FOLDER.glob(f"{protocol.SPEC.name}-*.json")):
-        counterexample = load(path)
-        name = counterexample.variant
+    for entry in current_names(protocol.SPEC.name):
+        name = entry.split("-")[1]
         if name not in cluster_bugs or bug not in (None, name):
             continue
-        instance = instance_of(counterexample)
-        trace = violation_of(counterexample, instance).trace
+        found = entry_of(entry)
+        instance, trace = found.instance, found.violated.trace
         with_bug = follow(instance, trace, Switches(**{name: True}))
         without_bug = follow(instance, trace, NO_BUGS)
         refused = trace.steps[with_bug.refused_step - 1].step.action
         problem = problem_after(with_bug.plan)
-        yield CheckedSchedule(name, counterexample.broken, trace.depth, refused, with_bug, without_bug, problem)
+        yield CheckedSchedule(name, found.violated.broken, trace.depth, refused, with_bug, without_bug, problem)
 
 
 def is_as_expected(row: CheckedSchedule) -> bool:

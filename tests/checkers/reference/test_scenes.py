@@ -148,6 +148,7 @@ def test_a_control_needs_a_fault_and_repeats_from_its_seed_and_its_file(name, bu
     assert read_run(read_json(tmp_path / "run.json")).replay().violation.property == failure.violation.property
 
 
+@pytest.mark.derived
 @pytest.mark.parametrize(("name", "bug"), CONTROLS.items())
 def test_the_cover_shows_each_control_with_a_seed_that_repeats_it(name, bug):
     outcome = scenes.search_cover(name, bug)
@@ -170,6 +171,7 @@ def test_a_scene_gets_all_single_faults_if_its_cover_no_longer_fits(change, monk
     assert (bound["tried"], bool(outcome.advice)) == ((1, False) if change == "none" else (bound["known"], True))
 
 
+@pytest.mark.derived
 @pytest.mark.parametrize("name", SCENES)
 def test_the_stored_cover_fits_each_scene(name):
     """Otherwise the first command is right, but takes longer than its recorded costs say."""

@@ -12,7 +12,7 @@ from logproof.checkers.verify.results.runner import groups_of
 from logproof.cli.verify_selection import select_checks
 
 SECONDS_OF_THE_FIRST_COMMAND = 330
-"""For `verify core --quick`. A new check pays for itself: make another one cheaper, or move it to a larger budget."""
+"""For `verify core --quick`. If a release exceeds it, make a check cheaper, or move one to a larger budget."""
 ADVICE = "run `python tools/regenerate.py costs`"
 
 
@@ -21,11 +21,13 @@ def first_command():
     return select_checks(["core"], "quick")[0]
 
 
+@pytest.mark.derived
 def test_each_check_of_verify_has_a_recorded_cost():
     checks, _ = select_checks((), "default")
     assert [check.name for check in checks if check.name not in stored_costs()] == [], ADVICE
 
 
+@pytest.mark.derived
 def test_the_first_command_keeps_its_budget(first_command):
     tenths = sum(stored_costs()[check.name] for check in first_command)
     assert tenths / TENTHS_PER_SECOND <= SECONDS_OF_THE_FIRST_COMMAND

@@ -6,12 +6,10 @@ import json
 from dataclasses import replace
 from pathlib import Path
 
-from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.itf import to_itf
-from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.host.load_spec import instantiate
 from logproof.checkers.results.verdict import Violated
-from logproof.reports.gallery import FOLDER
+from logproof.reports.gallery.variants import entry_of
 from logproof.reports.pages.counterexample import counterexample_page
 from logproof.reports.pages.space_time import LANE_WIDTH, lay_out
 from logproof.specs.language.instance import Instance
@@ -23,15 +21,8 @@ from tests.reports.pages.parsed_page import Page
 REPLICA_0, REPLICA_1, REPLICA_2 = (LANE_WIDTH * lane + LANE_WIDTH // 2 for lane in (1, 2, 3))
 
 
-def replayed(name: str) -> Replayed:
-    """A counterexample of the gallery."""
-    found = replay(load(FOLDER / f"{name}.json"))
-    assert isinstance(found, Replayed)
-    return found
-
-
 def test_an_arrow_leads_to_the_node_that_learned() -> None:
-    found = replayed("replication-kip_279-strong_isr")
+    found = entry_of("replication-kip_279-strong_isr")
     diagram = lay_out(found.instance, found.violated.trace)
     assert diagram.nodes == ("shared", "replica 0", "replica 1", "replica 2")
     fetch = diagram.rows[7]
@@ -48,7 +39,7 @@ def test_an_arrow_leads_to_the_node_that_learned() -> None:
 
 
 def test_the_steps_of_a_loop_are_marked() -> None:
-    found = replayed("quorum_availability-no_check_quorum-majority_has_a_leader")
+    found = entry_of("quorum_availability-no_check_quorum-majority_has_a_leader")
     trace = found.violated.trace
     page = counterexample_page(found.instance, found.violated, "logproof replay it")
     assert trace.loop is not None
@@ -65,7 +56,7 @@ def test_texts_of_strangers_stay_texts() -> None:
 
 
 def test_itf_has_a_state_for_each_step_and_the_loop() -> None:
-    found = replayed("quorum_availability-no_check_quorum-majority_has_a_leader")
+    found = entry_of("quorum_availability-no_check_quorum-majority_has_a_leader")
     itf = json.loads(json.dumps(to_itf(found.instance, found.violated)))
     states = [{name: value for name, value in state.items() if name != "#meta"} for state in itf["states"]]
     assert len(states) == found.violated.trace.depth + 1
@@ -83,7 +74,7 @@ def test_the_commands_write_pages(tmp_path: Path) -> None:
 
 
 def test_a_spec_without_a_view_begins_with_the_verdict_the_last_change_and_its_notation():
-    found = replayed("replication-kip_279-strong_isr")
+    found = entry_of("replication-kip_279-strong_isr")
     instance = Instance(replace(found.instance.spec, view=None), found.instance.bounds, found.instance.variant)
     page = Page(counterexample_page(instance, found.violated, "logproof replay it"))
     assert page.texts_in("span")[0] == "violated"

@@ -7,13 +7,11 @@ from xml.etree.ElementTree import fromstring
 
 import pytest
 
-from logproof.checkers.counterexample.file_format import load
-from logproof.checkers.counterexample.replay import replay
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.checkers.simulator.story.views import view_of
-from logproof.reports.gallery import FOLDER
+from logproof.reports.gallery.variants import current_names, entry_of
 from logproof.reports.pages.counterexample import counterexample_page, counterexample_svg, picture_of_trace
 from logproof.reports.pages.picture import picture_of
 from logproof.reports.pages.picture.blame import Blame
@@ -27,15 +25,11 @@ from tests.command_line import logproof
 from tests.reports.pages.parsed_page import Page
 
 WITH_VIEWS = {spec.name for spec in all_specs() if spec.view is not None}
-DRAWN = sorted(file.stem for file in FOLDER.glob("*.json") if file.stem.partition("-")[0] in WITH_VIEWS)
-
-
-def replayed(name):
-    return replay(load(FOLDER / f"{name}.json"))
+DRAWN = [name for spec in sorted(WITH_VIEWS) for name in current_names(spec)]
 
 
 def test_the_picture_follows_the_headline_and_the_false_condition_comes_after_it():
-    found = replayed("replication-kip_279-strong_isr")
+    found = entry_of("replication-kip_279-strong_isr")
     page = Page(counterexample_page(found.instance, found.violated, "logproof replay it"))
     assert page.texts_in("figcaption")[0] == (
         "Replica 2 loses record A (offset 0, epoch 2) in step 10. Replica 0 has shown that record to consumers in "
@@ -46,7 +40,7 @@ def test_the_picture_follows_the_headline_and_the_false_condition_comes_after_it
 
 
 def test_the_record_is_seen_to_vanish():
-    found = replayed("replication-kip_279-strong_isr")
+    found = entry_of("replication-kip_279-strong_isr")
     *_, before, last = picture_of_trace(found.instance, found.violated).rows
     assert [[(cell.text, cell.style) for cell in box.cells] for box in before.boxes] == [
         [("A", "present")], [], [("A", "present")],
@@ -60,7 +54,7 @@ def test_the_record_is_seen_to_vanish():
 @pytest.mark.parametrize("name", DRAWN)
 @pytest.mark.one_by_default
 def test_the_violating_step_of_each_counterexample_changes_its_picture(name):
-    found = replayed(name)
+    found = entry_of(name)
     fromstring(counterexample_svg(found.instance, found.violated))  # noqa: S314 - our own file
     picture = picture_of_trace(found.instance, found.violated)
     trace = found.violated.trace
@@ -86,7 +80,7 @@ def test_the_violating_step_of_each_counterexample_changes_its_picture(name):
 
 
 def test_the_picture_of_a_fenced_commit_says_whose_it_is_and_why_it_is_wrong():
-    found = replayed("classic_group_offsets-unfenced_commit-outdated_commits_are_refused")
+    found = entry_of("classic_group_offsets-unfenced_commit-outdated_commits_are_refused")
     picture = picture_of_trace(found.instance, found.violated)
     assert "accepts the OffsetCommit (generation 1, offset 0) of consumer 0" in picture.summary
     assert picture.summary.endswith("it is of generation 1, and the group is in generation 2.")

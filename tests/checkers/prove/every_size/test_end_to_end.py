@@ -79,6 +79,7 @@ def test_each_assumption_has_a_counterexample_which_the_manual_names():
         assert all(f"`{variant}`" in row for variant in variants)
 
 
+@pytest.mark.derived
 def test_a_clause_whose_proofs_need_no_invariant_is_called_only_a_guard():
     needs_invariant = {}
     for proof in proofs().values():

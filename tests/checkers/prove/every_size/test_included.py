@@ -52,6 +52,7 @@ def test_the_smaller_query_of_a_control_is_that_of_the_whole_theorem(name):
         assert [query(one, names) for one in of_section if one.name == whole.name] == [query(whole, names)]
 
 
+@pytest.mark.derived
 @pytest.mark.parametrize("name", PROOFS)
 def test_the_stored_hypotheses_name_parts_of_the_theorem(name):
     theorem = PROOFS[name].theorem(FIXED)
@@ -121,6 +122,7 @@ def test_an_obligation_may_assume_only_earlier_conjuncts_after_the_step():
         assert list(obligation.earlier_goals) == (names[: names.index(own)] if own in names else [])
 
 
+@pytest.mark.derived
 def test_the_hardest_obligation_of_replication_follows_from_its_hints_with_another_seed():
     proof = PROOFS["replication_messages"]
     obligations = Obligations(proof.theorem(FIXED)).of_section("leader_advance_high_watermark")
@@ -136,6 +138,7 @@ def test_each_guarantee_that_needs_a_proof_has_one_that_is_no_lemma():
     )
 
 
+@pytest.mark.derived
 @pytest.mark.parametrize("name", [name for name, proof in PROOFS.items() if proof.clauses])
 def test_the_stored_traces_violate_their_properties(name):
     proof = PROOFS[name]

@@ -12,6 +12,7 @@ from logproof.checkers.prove.proofs.replication_refines_log import EVERY_SIZE, r
 from logproof.specs.language.instance import FIXED
 
 
+@pytest.mark.derived
 @pytest.mark.parametrize(
     ("dropped", "action"), [("given", "replica_advance_log_start"), ("given_steps", "follower_truncate_in_gap")]
 )

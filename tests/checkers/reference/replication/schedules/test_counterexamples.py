@@ -3,19 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import fields
-from pathlib import Path
 
 import pytest
 
-from logproof.checkers.counterexample.file_format import load
-from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.reference.replication.schedules.client_check import ClientProblem, problem_after
 from logproof.checkers.reference.replication.schedules.cluster_events import EVENTS
 from logproof.checkers.reference.replication.schedules.counterexamples import follow
-from logproof.checkers.results.verdict import Trace
 from logproof.model.cluster.switches import NO_BUGS, Switches
-from logproof.reports.gallery import FOLDER
-from logproof.specs.language.instance import Instance
+from logproof.reports.gallery.variants import current_names, entry_of
 from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication.roles import ESSENTIAL
@@ -43,16 +38,10 @@ EXPECTED = {
 """For each counterexample, the first step that the fixed spec refuses, and what clients see in the end."""
 
 
-def counterexample(path: Path) -> tuple[Instance, Trace]:
-    """A counterexample of the gallery."""
-    recorded = load(path)
-    instance = instance_of(recorded)
-    return instance, violation_of(recorded, instance).trace
-
-
 @pytest.mark.parametrize(("bug", "breaks"), EXPECTED)
 def test_each_checker_finds_what_it_can(bug: str, breaks: str) -> None:
-    instance, trace = counterexample(FOLDER / f"{protocol.SPEC.name}-{bug}-{breaks}.json")
+    found = entry_of(f"{protocol.SPEC.name}-{bug}-{breaks}")
+    instance, trace = found.instance, found.violated.trace
     with_bug, without_bug = (follow(instance, trace, switches) for switches in (Switches(**{bug: True}), NO_BUGS))
     refused, problem = EXPECTED[bug, breaks]
     assert with_bug.violation is not None
@@ -63,7 +52,7 @@ def test_each_checker_finds_what_it_can(bug: str, breaks: str) -> None:
 
 def test_every_counterexample_is_a_schedule() -> None:
     switches = {switch.name for switch in fields(Switches)}
-    names = {tuple(path.stem.split("-")[1:]) for path in FOLDER.glob(f"{protocol.SPEC.name}-*.json")}
+    names = {tuple(name.split("-")[1:]) for name in current_names(protocol.SPEC.name)}
     assert {(bug, breaks) for bug, breaks in names if bug in switches} == set(EXPECTED)
 
 
