@@ -106,12 +106,14 @@ def summary_lines(reports, missing=(), guarantees=GUARANTEES):
         for name in filter(None, (properties.get(BROKEN), *properties.get(ABOUT, ()))):
             tests[GUARANTEES[name].area].add(report.nodeid)
     passed_without_verdict = set()
+    open_areas = []
     for area in filter(tests.__contains__, AREAS_IN_ORDER):
         names = [name for name, guarantee in GUARANTEES.items() if guarantee.area == area and name in guarantees]
         if not names:
             continue
-        if not any(name in verdicts for name in names):
+        if all(verdicts.get(name, PARTLY) == PARTLY for name in names):
             passed_without_verdict |= tests[area]
+            open_areas.append(area)
             continue
         holding = sum(verdicts.get(name) == "holds" for name in names)
         line = f"{AREAS[area]:<38}{holding:>2} of {len(names):>2} hold, {len(tests[area]):>3} tests"
@@ -125,7 +127,7 @@ def summary_lines(reports, missing=(), guarantees=GUARANTEES):
         yield line
     if passed_without_verdict:
         count = quantity(len(passed_without_verdict), "test")
-        yield f"No failure in {count}. A verdict needs more evidence: run `logproof verify`, or a whole file of tests."
+        yield f"No failure in {count}. For a verdict, run `logproof verify --quick {' '.join(open_areas)}`."
 
 
 def sentence_lines(name, reports, missing):
@@ -145,7 +147,10 @@ def sentence_lines(name, reports, missing):
 
 def subject_lines(selected, reports, missing):
     """What the verdicts are about, and which of the guarantees Apache Kafka is known to break."""
-    names = [selected] if selected else filter(verdicts_of(reports, missing).__contains__, GUARANTEES)
+    verdicts = verdicts_of(reports, missing)
+    names = [selected] if selected else [name for name in GUARANTEES if verdicts.get(name, PARTLY) != PARTLY]
+    if not names:
+        return []
     findings = describe_findings(findings_that_break(selected)) if selected else ""
     return [*textwrap.wrap(findings, 120), *textwrap.wrap(describe_subject(names), 120)]
 
