@@ -180,6 +180,8 @@ class Bound(Expression):
         self.low = low
         self.high = high
         self.doc = doc
+        self.formerly = ""
+        self.if_absent: int | None = None
         self.place = place_of_declaration()
         self.premises: list[Premise] = []
         """A proof can't leave a bound open that has any."""
@@ -199,6 +201,11 @@ class Bound(Expression):
             message = f"bound {self.name}={value!r}: must be an integer from {self.low} to {self.high} ({self.doc})"
             raise SpecError(message)
 
+    @property
+    def value_if_absent(self) -> int:
+        """The value for a file that was stored before the spec had this bound."""
+        return self.default if self.if_absent is None else self.if_absent
+
     def with_default(self, default: int) -> Bound:
         """A copy of this bound with another default. Raises SpecError if it is outside the range."""
         self.check(default)
@@ -207,9 +214,19 @@ class Bound(Expression):
         return other
 
 
-def bound(name: str, default: int, *, low: int, high: int, doc: str) -> int:
-    """Declare a bound. In spec functions it is an int; in declarations it can be part of arithmetic."""
-    return cast("int", Bound(name, default, low, high, doc))
+def bound(  # noqa: PLR0913 - all but two are keywords
+    name: str, default: int, *, low: int, high: int, doc: str, formerly: str = "", if_absent: int | None = None
+) -> int:
+    """Declare a bound. In spec functions it is an int; in declarations it can be part of arithmetic.
+
+    The last two are for the stored files of an included spec: an earlier name of the bound, and the value with which
+    the spec is as it was without the bound, if that is not the default.
+    """
+    declared = Bound(name, default, low, high, doc)
+    if if_absent is not None:
+        declared.check(if_absent)
+    declared.formerly, declared.if_absent = formerly, if_absent
+    return cast("int", declared)
 
 
 @dataclass(frozen=True, slots=True)

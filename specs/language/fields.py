@@ -56,6 +56,15 @@ class Placement:
         return bool(self.nodes) or self.is_history or self.is_counter
 
 
+@dataclass(frozen=True, slots=True)
+class Past:
+    """What the readers of stored files can't derive about a field of an included spec."""
+
+    name: str = ""
+    values: tuple[tuple[str, str], ...] = ()
+    changed_after: tuple[int, int] = (0, 0)
+
+
 class FieldType[T]:
     """A declared field. On a plain Python record, it is an attribute that reads and writes the value.
 
@@ -65,6 +74,7 @@ class FieldType[T]:
 
     name: str
     placement = Placement()
+    past = Past()
 
     def state_of(self, node: str) -> Self:
         """Only this node writes the field."""
@@ -93,6 +103,19 @@ class FieldType[T]:
     def spec_only(self) -> Self:
         """An implementation does not report the field. The spec keeps it by itself."""
         return self._placed(is_spec_only=True)
+
+    def formerly(self, name: str = "", /, **values: str) -> Self:
+        """A release had another name for the field, or for some of its values, as in `formerly(TOLD="FETCHED")`."""
+        return self._with_past(name=name, values=tuple(values.items()))
+
+    def changed_after(self, major: int, minor: int) -> Self:
+        """The field meant something else up to a release, so the value in a file of that release is computed again."""
+        return self._with_past(changed_after=(major, minor))
+
+    def _with_past(self, **changes: Any) -> Self:
+        changed = copy(self)
+        changed.past = replace(self.past, **changes)
+        return changed
 
     def _placed(self, **changes: Any) -> Self:
         placed = copy(self)

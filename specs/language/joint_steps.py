@@ -17,7 +17,7 @@ from logproof.specs.language.generated import Function, define, name_for_calls, 
 from logproof.specs.language.operators import copy_of
 from logproof.specs.language.traits import traits_of
 
-NOT_OF_THE_TYPE = "name", "names", "path", "placement"
+NOT_OF_THE_TYPE = "name", "names", "path", "placement", "past"
 BEFORE = "before"
 """A function whose first parameter has this name also gets the state before the whole step."""
 

@@ -14,7 +14,9 @@ from logproof.specs.offsets.group_offsets.state import (
 )
 from logproof.specs.transactions.atomicity import ABORTED, COMMITTED, OPEN
 
-MAX_OUTPUTS = bound("max_outputs", 2, low=1, high=12, doc="outputs that wait for their markers at one time")
+MAX_OUTPUTS = bound(
+    "max_outputs", 2, low=1, high=12, doc="outputs that wait for their markers at one time", if_absent=4
+)
 SLOW_OUTPUTS = bound("slow_outputs", 0, low=0, high=1, doc="1: a log stores an output later than it is sent")
 INPUT_TRANSACTIONS = bound("input_transactions", 0, low=0, high=1, doc="1: inputs may be written in transactions")
 
@@ -49,7 +51,7 @@ class State(end_to_end.State):
     transactions = Array(Transaction, MAX_COMMITS)
     committed_version = VERSION
     """The version of the log of offsets that OffsetFetch returns. A later version is staged, or restores this one."""
-    outputs = Array(Int(0, 2), MAX_OFFSET)
+    outputs = Array(Int(0, 2), MAX_OFFSET).changed_after(0, 11)
     """How many outputs `read_committed` consumers can get for each input. 2 stands for any larger number."""
     decided_end = OFFSET
     """The offset of the last committed transaction. Its marker may still be on its way. Only the proof reads this."""

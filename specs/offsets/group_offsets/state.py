@@ -20,10 +20,17 @@ MAX_OFFSET = bound("max_offset", 1, low=1, high=6, doc="the end of the partition
 MAX_COMMITS = bound("max_commits", 1, low=1, high=6, doc="commits that are sent")
 MAX_WRITES = bound("max_writes", 2, low=1, high=6, doc="offsets and tombstones in the coordinator's log")
 MAX_FAULTS = bound(
-    "max_faults", 1, low=0, high=6, doc="fail-overs, resets of positions, outdated answers, and requests from outside"
+    "max_faults",
+    1,
+    low=0,
+    high=6,
+    doc="fail-overs, resets of positions, outdated answers, and requests from outside",
+    formerly="max_interruptions",
 )
 MAX_TIME = bound("max_time", 0, low=0, high=6, doc="the latest time; with 0, no offset expires")
-MAX_METADATA = bound("max_metadata", 0, low=0, high=3, doc="leader epochs and metadata that come with an offset")
+MAX_METADATA = bound(
+    "max_metadata", 0, low=0, high=3, doc="leader epochs and metadata that come with an offset", formerly="max_note"
+)
 WATCHED_OFFSET = bound("watched_offset", 0, low=0, high=5, doc="the record whose processing is counted")
 
 MEMBER = Id("member", MEMBERS)
@@ -64,7 +71,7 @@ class Write(Record):
     """An offset in the coordinator's log, or a tombstone."""
 
     offset = Maybe(OFFSET)
-    metadata = METADATA
+    metadata = METADATA.formerly("note")
     time = TIME
     member = Maybe(MEMBER)
     is_expiry = Bool()
@@ -76,12 +83,12 @@ class Commit(Record):
     stage = Int(UNSENT, ACKNOWLEDGED, names=("UNSENT", "SENT", "WRITTEN", "LOST", "STORED", "ACKNOWLEDGED"))
     member = Maybe(MEMBER)
     offset = Maybe(OFFSET)
-    metadata = METADATA
+    metadata = METADATA.formerly("note")
     version = VERSION.state_of("coordinator")
     """The version that the commit has made, once it is stored."""
     fetched_version = VERSION.history()
     """The version that its member had fetched when it took the partition."""
-    is_current = Bool().history()
+    is_current = Bool().history().changed_after(0, 8)
     """The member has neither lost the partition nor reset its position, between sending and the acknowledgement."""
 
 
@@ -91,13 +98,15 @@ class Position(Record):
     The fields that the coordinator uses too stand for an OffsetFetch, and for the responses to it and to a commit.
     """
 
-    stage = Int(NO_OWNER, READING, names=("NO_OWNER", "OWNER", "FETCHED", "READING")).message_of(
-        "member", "coordinator"
+    stage = (
+        Int(NO_OWNER, READING, names=("NO_OWNER", "OWNER", "FETCHED", "READING"))
+        .message_of("member", "coordinator")
+        .formerly(TOLD="FETCHED")
     )
     version = VERSION.message_of("member", "coordinator")
     """The version of the log that the coordinator has answered with."""
-    fetched = Maybe(OFFSET).message_of("member", "coordinator")
-    metadata = METADATA.message_of("member", "coordinator")
+    fetched = Maybe(OFFSET).message_of("member", "coordinator").formerly("told")
+    metadata = METADATA.message_of("member", "coordinator").formerly("note")
     """`fetched` and `metadata` are the coordinator's answer, until the member begins to read."""
     received = OFFSET
     processed = OFFSET
@@ -161,9 +170,9 @@ class Offsets(Record):
     """A member has begun at the answer of a replaced coordinator, or at one from before it took the partition."""
     is_reordered = Bool().history()
     """A commit has moved the offset back, because it was stored after a later commit of the same member."""
-    is_contested = Bool().history()
+    is_contested = Bool().history().changed_after(0, 8)
     """A member's commit is stored although another member has committed since the version that it had fetched."""
-    faults = Int(0, MAX_FAULTS).counter()
+    faults = Int(0, MAX_FAULTS).counter().formerly("interruptions")
 
 
 class State(Record):

@@ -19,7 +19,9 @@ MAX_DISTURBANCES = bound(
     "max_disturbances", 1, low=0, high=1_000_000, doc="needless rejoins, expulsions of live members, and fail-overs"
 )
 INSTANCES = bound("instances", 1, low=0, high=60, doc="instance ids of static members (KIP-345)")
-NEW_LEADERS = bound("new_leaders", 1, low=0, high=1, doc="1: a group may get a new leader though its leader has joined")
+NEW_LEADERS = bound(
+    "new_leaders", 1, low=0, high=1, doc="1: a group may get a new leader though its leader has joined", if_absent=0
+)
 """Kafka keeps a leader that has joined again. Safety does not depend on that, so the spec allows any member."""
 
 MEMBER = Id("member", MEMBERS)

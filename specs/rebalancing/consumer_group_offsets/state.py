@@ -26,7 +26,9 @@ INSTANCES = bound("instances", 1, low=0, high=60, doc="instance ids of static me
 LATE_NAMES = bound(
     "late_names", 0, low=0, high=1, doc="1: each partition has a topic of its own, whose name consumers may learn late"
 )
-DELAYS = bound("delays", 1, low=0, high=1, doc="1: the coordinator may move a member in smaller steps, or not yet")
+DELAYS = bound(
+    "delays", 1, low=0, high=1, doc="1: the coordinator may move a member in smaller steps, or not yet", if_absent=0
+)
 BATCHING = bound("batching", 0, low=0, high=1, doc="1: heartbeats are answered while the assignor waits (KIP-1263)")
 SLOW_CONSUMERS = bound(
     "slow_consumers",

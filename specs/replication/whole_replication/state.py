@@ -233,7 +233,7 @@ class State(Record):
     """The leader epoch of the last unclean election."""
     prefixes = Array(Prefix, REPLICA).message_of("broker").spec_only()
     """For each follower, the copy that goes with its pending fetch response, if that response is about a gap."""
-    has_had_too_few_replicas = Bool().history()
+    has_had_too_few_replicas = Bool().history().changed_after(0, 9)
     """Whether the creation or a reassignment has left fewer eligible replicas than min.insync.replicas.
 
     Like `recent_lossy_restarts`, it is cleared when the ISR has min.insync.replicas members, since each of them then
