@@ -21,6 +21,8 @@ from logproof.checkers.host.clock import now
 
 LONG = "((slow or deep) and not in_verify) or real"
 """The checks of `logproof verify --deep` run once, in the test of their area."""
+RELEASE = "(slow and not deep and not in_verify) or real or derived"
+"""The deep tests are left to the night."""
 UNPORTED = "port this test to the changed model"
 """Why a test that quotes the model is skipped. Among the long tests, that counts as a failure."""
 REPORT_CHARACTERS = 20_000
@@ -44,6 +46,7 @@ def pytest_addoption(parser):
     add = parser.getgroup("long", "the slow, deep and real tests").addoption
     add("--long", action="store_true", help="run them, the most urgent first; with --co, only list them")
     add("--first-pass", action="store_true", help="with --long: only one case of each deep or real function")
+    add("--release", action="store_true", help="the first pass without the deep tests, and the tests of derived files")
     add("--touched", metavar="COMMIT", help="the first pass, without real tests, in the areas changed since a commit")
     add("--resume", action="store_true", help="with --long: repeat no test that --results has as passed or skipped")
     add("--shard", metavar="I/N", default="1/1", help="with --long: run only this part of the files, such as 2/4")
@@ -63,10 +66,11 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
-    if config.option.touched:
-        config.option.long = config.option.first_pass = True
-    if config.option.long:
-        config.option.markexpr = f"({LONG}) and not real" if config.option.touched else LONG
+    option = config.option
+    if option.touched or option.release:
+        option.long = option.first_pass = True
+    if option.long:
+        option.markexpr = RELEASE if option.release else f"({LONG}) and not real" if option.touched else LONG
         config.pluginmanager.register(LongTests(config))
 
 

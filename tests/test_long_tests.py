@@ -28,7 +28,7 @@ def project(tmp_path):
         test = f"{HEAD}def test_{area}(): assert 'FAIL_{area}' not in os.environ\n"
         (root / "tests" / "specs" / area / f"test_{area}.py").write_text(test)
     (root / ".gitignore").write_text(".pytest_cache/\n__pycache__/\n")
-    (root / "pytest.ini").write_text("[pytest]\nmarkers = deep\n  slow\n  in_verify\n")
+    (root / "pytest.ini").write_text("[pytest]\nmarkers = deep\n  slow\n  real\n  derived\n  in_verify\n")
     for words in ("init",), ("add", "."), ("commit", "-m", "First"):
         subprocess.run([*GIT, *words], cwd=root, check=True, capture_output=True)  # noqa: S603
     return root
@@ -92,6 +92,15 @@ def test_the_first_pass_has_every_slow_case(project):
     cases = "@pytest.mark.slow\n@pytest.mark.parametrize('n', [1, 2])\ndef test_x(n): assert n\n"
     (project / "tests/test_z.py").write_text(f"import pytest\n{cases}")
     assert re.findall(r"::test_(\S+) PASSED", run(project, "tests/test_z.py", "--first-pass")) == ["x[1]", "x[2]"]
+
+
+def test_a_release_leaves_the_deep_tests_to_the_night(project):
+    tests = (
+        f"@pytest.mark.{marker}\ndef test_{marker}(): assert os\n" for marker in ("slow", "deep", "real", "derived")
+    )
+    (project / "tests/test_z.py").write_text(f"import os, pytest\n{''.join(tests)}")
+    output = run(project, "tests/test_z.py", "--release")
+    assert re.findall(r"::test_(\S+) PASSED", output) == ["slow", "real", "derived"]
 
 
 def test_touched_imports_and_runs_only_the_areas_of_a_diff(project):

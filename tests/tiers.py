@@ -4,7 +4,7 @@
 |---|---|---|
 | plain | `pytest` | the guarantees of the core, and the quick tests in `PLAIN` |
 | ci | `pytest --tier ci`, in `.ci/run` | all other tests under two seconds, and those in `NEVER_SLOW` |
-| release | `pytest --long`, in `.ci/release` | the tests that are `slow`, `deep` or `real` |
+| release | `pytest --long` each night, and a part in `.ci/release` | the tests that are `slow`, `deep` or `real` |
 | derived | `pytest -m derived`, in `.ci/release` | whether caches and generated pages are fresh, and the budgets |
 
 Nobody writes the marker `slow`: a case gets it if its recorded time is two seconds or more. A new test has no recorded

@@ -36,9 +36,9 @@ def cases_of_verify(folder: Path) -> list[Case]:
     report = folder / "verify.xml"
     verdict = folder / "verify"
     if not (report.exists() and verdict.exists()):
-        return [Case("verify --deep", NOT_RUN)]
+        return [Case("verify", NOT_RUN)]
     checks = map(case_of_check, parse(report).iter("testcase"))  # noqa: S314 - logproof has written it
-    return [*checks, Case("the verdict of verify --deep", verdict.read_text(encoding="utf-8").strip())]
+    return [*checks, Case("the verdict of verify", verdict.read_text(encoding="utf-8").strip())]
 
 
 def case_of_check(element: Element) -> Case:
@@ -77,7 +77,7 @@ def table_lines(parts: Mapping[str, Sequence[Case]]) -> Iterator[str]:
 
 
 def main(folder: Path) -> int:
-    parts = {"verify --deep": cases_of_verify(folder), "long tests": cases_of_tests(folder)}
+    parts = {"verify": cases_of_verify(folder), "long tests": cases_of_tests(folder)}
     print("\n".join(table_lines(parts)))
     return int(any(case.outcome in (FAILED, NOT_RUN) for cases in parts.values() for case in cases))
 

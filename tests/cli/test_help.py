@@ -5,6 +5,7 @@ import shutil
 import subprocess
 from argparse import SUPPRESS
 from functools import cache
+from pkgutil import resolve_name
 
 import pytest
 
@@ -76,8 +77,16 @@ def listed_lines(name):
 
 
 def test_each_listed_value_is_accepted(tmp_path, monkeypatch, capsys):
-    def accept(*_, **__):
-        raise Accepted
+    def accepting(engine):
+        """A lazy import may keep this function after the test."""
+        original = resolve_name(engine)
+
+        def accept(*arguments, **options):
+            if resolve_name(engine) is accept:
+                raise Accepted
+            return original(*arguments, **options)
+
+        return accept
 
     def is_accepted(words):
         try:
@@ -91,7 +100,7 @@ def test_each_listed_value_is_accepted(tmp_path, monkeypatch, capsys):
     shutil.copy(RELEASED / "3793b38" / "files" / "served.jsonl", "history")
     lines = [[*name.split(), *words] for name in leaves() for words in listed_lines(name)]
     for engine in ENGINES:
-        monkeypatch.setattr(engine, accept)
+        monkeypatch.setattr(engine, accepting(engine))
     assert [" ".join(words) for words in lines if not is_accepted(words)] == []
     assert ["record", "cluster", "--out", "history", "--set", "clients=4"] in lines
     assert {words[0] for words in lines} == {"audit", "check", "explore", "record", "simulate"}
