@@ -78,7 +78,14 @@ class ProtocolProof:
     def cores_file(self) -> Path:
         return CORES / self.file.name
 
-    def as_proof(self, statement: str, assumptions: tuple[str, ...] = (), supports: tuple[str, ...] = ()) -> Proof:
+    def as_proof(
+        self,
+        statement: str,
+        assumptions: tuple[str, ...] = (),
+        supports: tuple[str, ...] = (),
+        *,
+        is_slow: bool = False,
+    ) -> Proof:
         """The entry for the catalogue. `assumptions` must explain each fixed bound that is a choice and not a size.
 
         `supports` are further guarantees that fail with the proof, although it proves none of their clauses.
@@ -93,6 +100,7 @@ class ProtocolProof:
             statement,
             {**bounds, "steps": "any"},
             self,
+            is_slow=is_slow,
             assumptions=assumptions,
             clauses=tuple(self.clauses),
             spec=(self.oracle or theorem.instance.spec).name,

@@ -9,10 +9,9 @@ from typing import Any, Final, Literal, NamedTuple, get_args
 from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.catalogue.guarantees import Kind, guarantee_id
+from logproof.specs.catalogue.listing import Effort
 
-Effort = Literal["quick", "gate", "default", "deep"]
 EFFORTS: Final[tuple[Effort, ...]] = get_args(Effort)
-"""The budgets, from the least to the most: `verify --quick`, `pytest tests/guarantees`, `verify`, `verify --deep`."""
 Pairs = Literal["some", "most", "all"]
 PAIRS: Final[tuple[Pairs, ...]] = get_args(Pairs)
 """The values of `verify --pairs`. With "most", the scenes of joins get a sample, and each other scene all its pairs."""

@@ -17,74 +17,13 @@ from logproof.checkers.explore.selection import select
 from logproof.checkers.host.load_spec import further_ablations, instantiate
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, Unknown, Verdict
-from logproof.specs.catalogue import NAMES, find_spec
+from logproof.specs.catalogue import NAMES, find_spec, listing_of
 from logproof.specs.language import Ablation, Spec, Variant, evaluate
 from logproof.specs.language.instance import Instance
 
 NOT_ENABLED: Final = "not enabled at any of these bounds"
 DISTANCES: Final = 0, 1, -1
 """By how much a bound may be moved to enable an action."""
-ONE_FAULT: Final = {"max_fences": 1, "max_lossy_restarts": 0, "max_reassignments": 0}
-ONE_ELECTION: Final = ONE_FAULT | {"max_leader_epoch": 1}
-TIME: Final = {"members": 1, "max_time": 1, "max_writes": 2}
-FAULTS: Final = {"members": 1, "max_faults": 2}
-RESETS: Final = {"members": 1, "max_faults": 1, "resets": 1}
-GROUP_ALONE: Final = {"reading": 0, "max_disturbances": 1, "instances": 1}
-SHORT_CLASSIC_GROUP: Final = {"max_generation": 2, "new_leaders": 0}
-SHORT_CONSUMER_GROUP: Final = {"max_epoch": 3, "delays": 0}
-FURTHER_BOUNDS: Final[Mapping[str, tuple[Mapping[str, int], ...]]] = {
-    "whole_replication": (
-        ONE_FAULT | {"gaps": 1, "max_partition_epoch": 4, "replica_changes": 0},
-        ONE_ELECTION | {"max_clean_restarts": 1, "acks_1": 1, "parked_fetches": 1},
-        ONE_ELECTION | {"log_size": 2, "max_records": 2, "fetch_size": 2, "rare_choices": 1, "replica_changes": 0},
-        ONE_ELECTION | {"isr_responses": 1, "slow_restarts": 1, "max_lossy_restarts": 1, "rare_choices": 1},
-        ONE_FAULT | {"max_lossy_restarts": 1, "min_insync_replicas": 2, "max_partition_epoch": 3, "slow_restarts": 1},
-    ),
-    "group_offsets": (TIME | {"max_faults": 0},),
-    "classic_group_offsets": (FAULTS | SHORT_CLASSIC_GROUP, TIME | SHORT_CLASSIC_GROUP, GROUP_ALONE),
-    "consumer_group_offsets": (
-        FAULTS | SHORT_CONSUMER_GROUP,
-        TIME | SHORT_CONSUMER_GROUP,
-        GROUP_ALONE,
-        {"reading": 0, "unreplicated": 1},
-        {"reading": 0, "max_disturbances": 1, "slow_consumers": 1, "batching": 1, "max_epoch": 4, "delays": 0},
-    ),
-    "end_to_end": (TIME, RESETS),
-    "exactly_once_processing": ({"members": 1, "input_transactions": 1, "slow_outputs": 1}, RESETS),
-}
-"""For the main specs. `verify` runs these searches too, and each must take every action that its bounds allow."""
-WITHOUT_GAPS: Final = {"gaps": 0, "max_leader_epoch": 1}
-SLOW_RESTART: Final = WITHOUT_GAPS | {"max_fences": 1, "max_lossy_restarts": 1, "slow_restarts": 1}
-QUORUM_FEATURES: Final = (
-    {"max_epoch": 2, "log_size": 1, "pre_votes": 1},
-    {"max_epoch": 2, "log_size": 1, "max_lost_disks": 1},
-    {"max_epoch": 1, "log_size": 3, "voter_changes": 1},
-)
-CLASSIC_MEMBERS: Final = GROUP_ALONE | {"members": 2, "max_generation": 2}
-CONSUMER_MEMBERS: Final = GROUP_ALONE | {"members": 2, "max_epoch": 3}
-LATE_WRITES: Final = {"delays": 1, "unreplicated": 1}
-SLOW_CONSUMER: Final = {"max_disturbances": 1, "slow_consumers": 1, "batching": 1, "max_epoch": 4}
-SLOW_OUTPUTS: Final = {"input_transactions": 1, "slow_outputs": 1}
-CONSUMER_FEATURES: Final = {"members": 1, "listener": 1, "wakeups": 1, "exceptions": 1, "static": 1, "late_offsets": 1}
-SMALL_FURTHER_BOUNDS: Final[Mapping[str, tuple[Mapping[str, int], ...]]] = {
-    "replication_with_clients": (
-        WITHOUT_GAPS | {"max_fences": 1, "max_clean_restarts": 1, "acks_1": 1, "parked_fetches": 1},
-        SLOW_RESTART | {"isr_responses": 1, "rare_choices": 1, "replica_changes": 0},
-        SLOW_RESTART | {"min_insync_replicas": 2, "max_partition_epoch": 3},
-        WITHOUT_GAPS | {"max_leader_epoch": 0, "log_size": 2, "max_records": 2, "fetch_size": 2, "replica_changes": 0},
-        WITHOUT_GAPS | {"max_reassignments": 1},
-    ),
-    "quorum": (*QUORUM_FEATURES, {"max_epoch": 1, "snapshots": 1}),
-    "quorum_snapshots": QUORUM_FEATURES,
-    "offset_coordinators": ({"max_entries": 2, "max_faults": 1, "other_writes": 1, "marks": 0, "max_leader_epoch": 1},),
-    "consumer_threads": ({"recipe": 2}, CONSUMER_FEATURES | {"recipe": 2}),
-    "consumer_threads_refinement": (CONSUMER_FEATURES,),
-    "classic_end_to_end": (TIME, RESETS, CLASSIC_MEMBERS),
-    "consumer_end_to_end": (TIME | LATE_WRITES, RESETS, SLOW_CONSUMER, CONSUMER_MEMBERS),
-    "classic_exactly_once": (SLOW_OUTPUTS, RESETS, CLASSIC_MEMBERS),
-    "consumer_exactly_once": (SLOW_OUTPUTS | LATE_WRITES, RESETS, SLOW_CONSUMER, CONSUMER_MEMBERS),
-}
-"""For the other specs that would be too large, or would still lack an action, with one bound raised at a time."""
 
 
 class Further(NamedTuple):
@@ -104,9 +43,8 @@ def declared_searches(instance: Instance, options: SearchOptions) -> Iterator[Fu
     for expect in chain.from_iterable(bug.expects for bug in bugs):
         if expect.breaks not in skipped:
             yield Further(expect.bounds, has_liveness=expect.breaks in chosen.liveness)
-    further = FURTHER_BOUNDS.get(spec.name) or SMALL_FURTHER_BOUNDS.get(spec.name)
-    if further and is_included(spec):
-        yield from map(Further, further)
+    if is_included(spec):
+        yield from map(Further, listing_of(spec.name).further)
 
 
 def bounds_that_enable(action: str, instance: Instance, given: Collection[str]) -> dict[str, int]:

@@ -17,7 +17,7 @@ from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.explore.selection import select
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Violated
-from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck
+from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
 from logproof.checkers.verify.model_checking import (
     describe_bounds,
     evidence_of,
@@ -25,47 +25,14 @@ from logproof.checkers.verify.model_checking import (
     guarantees_named,
     problem_of,
 )
-from logproof.specs.catalogue import find_spec
+from logproof.specs.catalogue import NAMES, find_spec, listing_of
 from logproof.specs.catalogue.guarantees import guarantee_id
-from logproof.specs.catalogue.kafka_rules import KAFKA_RULES, KAFKA_VARIANT, variant_with
+from logproof.specs.catalogue.kafka_rules import KAFKA_VARIANT, kafka_rules_of, variant_with
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import Instance, at
 from logproof.specs.language.properties import properties
 lazy from logproof.specs.catalogue.findings import findings_that_break  # or every check would depend on the pages
 
-NO_FENCES: Final = {"max_fences": 0, "max_lossy_restarts": 0}
-SAME_REPLICAS: Final = {"max_reassignments": 0}
-SEARCHES: Final[tuple[tuple[str, Effort, Mapping[str, int]], ...]] = (
-    ("whole_replication", "default", {"min_insync_replicas": 2}),
-    ("whole_replication", "default", NO_FENCES | SAME_REPLICAS | {"gaps": 1, "max_records": 2, "max_leader_epoch": 1}),
-    (
-        "whole_replication",
-        "default",
-        SAME_REPLICAS | {"isr_responses": 1, "max_partition_epoch": 3, "max_leader_epoch": 0},
-    ),
-    ("whole_replication", "default", SAME_REPLICAS | {"slow_restarts": 1, "max_fences": 1, "max_leader_epoch": 1}),
-    ("group_offsets", "default", {}),
-    ("group_offsets", "default", {"members": 1, "max_time": 1, "max_faults": 0}),
-    ("offset_coordinators", "default", {"max_faults": 1, "max_entries": 2}),
-    ("offset_coordinators", "default", {"max_faults": 1, "max_entries": 1, "marks": 0, "max_leader_epoch": 4}),
-    ("classic_group_offsets", "default", {}),
-    (
-        "classic_group_offsets",
-        "deep",
-        {"reading": 0, "max_disturbances": 2, "instances": 1, "new_leaders": 0, "max_generation": 4},
-    ),
-    ("consumer_group_offsets", "default", {}),
-    ("consumer_group_offsets", "deep", {"max_disturbances": 1, "max_epoch": 4, "delays": 0}),
-    ("end_to_end", "default", {"members": 1, "resets": 1}),
-    ("exactly_once_processing", "default", {"members": 1, "resets": 1, "slow_outputs": 1, "max_commits": 1}),
-    ("exactly_once_processing", "deep", {"members": 1, "resets": 1}),
-    ("classic_exactly_once", "deep", {"slow_outputs": 1}),
-    ("classic_exactly_once", "deep", {"members": 2, "max_disturbances": 2, "instances": 1, "max_generation": 3}),
-    ("consumer_exactly_once", "deep", {"slow_outputs": 1}),
-    ("consumer_exactly_once", "deep", {"members": 2, "delays": 1, "max_epoch": 4}),
-    ("consumer_exactly_once", "deep", {"members": 2, "max_disturbances": 1, "max_epoch": 4}),
-)
-"""The bounds are the smallest ones at which the findings show."""
 FIRST_SIGNS: Final[Mapping[str, str]] = {
     "returning-leader": "follower_prefix",
     "deleted-divergence": "follower_prefix",
@@ -76,7 +43,8 @@ FIRST_SIGNS: Final[Mapping[str, str]] = {
 
 
 def checks() -> Iterator[GuaranteeCheck]:
-    for name, effort, bounds in SEARCHES:
+    searches = ((name, *search) for name in NAMES for search in listing_of(name).with_kafka_rules)
+    for name, effort, bounds in searches:
         spec = find_spec(name)
         values = [f"{bound}={value}" for bound, value in bounds.items()]
         check_name = "-".join((name, KAFKA_VARIANT, *values))
@@ -113,7 +81,7 @@ def explaining_rule(fixed: Instance, needed: Sequence[str], broken: str) -> str 
     clauses = () if promise is None else guarantees_named(fixed.spec, promise)
     known = {finding for clause in clauses for finding in findings_that_break(guarantee_id(clause))}
     known |= {finding for finding, sign in FIRST_SIGNS.items() if sign == broken}
-    return next((rule for rule in reversed(needed) if KAFKA_RULES[fixed.spec.name][rule] in known), None)
+    return next((rule for rule in reversed(needed) if kafka_rules_of(fixed.spec)[rule] in known), None)
 
 
 def search_with_remedies(spec: str, **bounds: int) -> CheckOutcome:
@@ -124,7 +92,7 @@ def search_with_remedies(spec: str, **bounds: int) -> CheckOutcome:
     whole = find_spec(spec)
     fixed = at(replace(whole, may_be_vacuous=(*whole.actions, *whole.reachable)), **bounds)
     options = SearchOptions(properties=select(fixed.spec, liveness=False).names, workers=1)
-    rules = list(KAFKA_RULES[spec])
+    rules = list(kafka_rules_of(whole))
     found = list[str]()
     result = explore(with_rules(fixed, rules), options)
     while isinstance(result.verdict, Violated):
@@ -134,7 +102,7 @@ def search_with_remedies(spec: str, **bounds: int) -> CheckOutcome:
             causes = ", ".join(needed) or "none of Kafka's rules"
             problem = f"{problem_of(result.verdict)} with {causes}, and no finding is known to do that"
             return CheckOutcome("violated", f"a new counterexample at {describe_bounds(fixed)}", problem)
-        found.append(f"{KAFKA_RULES[spec][rule]} ({result.verdict.broken})")
+        found.append(f"{kafka_rules_of(whole)[rule]} ({result.verdict.broken})")
         rules.remove(rule)
         result = explore(with_rules(fixed, rules), options)
     if not found:

@@ -22,8 +22,7 @@ from logproof.checkers.prove.locality import require_locality
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, Unknown, UserError, Verdict, Violated
 from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
-from logproof.checkers.verify.liveness_bounds import LIVENESS_BOUNDS
-from logproof.specs.catalogue import all_specs, find_spec
+from logproof.specs.catalogue import all_specs, find_spec, listing_of
 from logproof.specs.catalogue.guarantees import AREAS, CLAUSES, GUARANTEES, ID_PATTERN
 from logproof.specs.language import Expect, Spec, SpecError
 from logproof.specs.language.instance import Instance, at, variants
@@ -61,7 +60,7 @@ def checks() -> Iterator[GuaranteeCheck]:
         evidence = evidence_of(spec)
         fixed = fixed_check(spec, evidence)
         if select(spec, liveness=False).names:
-            yield fixed
+            yield replace(fixed, effort="default") if listing_of(spec.name).is_slow else fixed
         violations = list(expected_violations(spec))
         searched = min(violations, key=partial(cost_of_search, fixed.group), default=None)
         for expected in violations:
@@ -160,11 +159,9 @@ def options_for(expected: ExpectedViolation) -> str:
 
 
 def liveness_checks(spec: Spec, evidence: tuple[Evidence, ...]) -> Iterator[GuaranteeCheck]:
-    """One check at the default bounds, or for a main spec, one at each of its smaller bounds."""
+    """One check for each search of liveness that the spec lists."""
     check = liveness_check(spec, evidence)
-    if spec.name not in LIVENESS_BOUNDS:
-        yield check
-    for number, (effort, bounds) in enumerate(LIVENESS_BOUNDS.get(spec.name, ())):
+    for number, (effort, bounds) in enumerate(listing_of(spec.name).liveness):
         values = [f"{bound}={value}" for bound, value in bounds.items()]
         name = "-".join((check.name, *values)) if number else check.name
         command = " ".join((check.command, *(f"--set {value}" for value in values)))

@@ -13,7 +13,6 @@ from logproof.checkers.verify.check import LEMMA, Evidence, GuaranteeCheck
 from logproof.checkers.verify.proof_outcome import division_of, run_proof
 from logproof.specs.catalogue.guarantees import guarantee_id
 
-LONGEST_QUICK_PROOF: Final = "sticky_any_group"
 CONTROLS_SUFFIX: Final = "-controls"
 
 
@@ -35,7 +34,7 @@ def checks(*, is_deep: bool = False) -> Iterator[GuaranteeCheck]:
                 run=partial(run_proof, proof, part, is_deep=is_deep),
                 effort="default" if proof.is_slow or needs_the_longest(proof) else "quick",
                 roots=(file_name(run_proof.__module__), file_name(module_of(proof))),
-                is_long=proof.is_slow or proof.name == LONGEST_QUICK_PROOF,
+                is_long=proof.is_slow,
                 division=division_of(proof, part, is_deep=is_deep) if proof.is_divisible else None,
             )
             yield check

@@ -11,6 +11,7 @@ from typing import Final
 from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.specs.catalogue.guarantees import Kind, guarantee_id
+from logproof.specs.catalogue.listing import Effort
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +42,7 @@ def tries(clause: str) -> Callable[[PropertyTest], PropertyTest]:
 
 
 def property_test_checks(
-    kind: Kind, subject: str, test: PropertyTest, *injected_bugs: PropertyTest
+    kind: Kind, subject: str, test: PropertyTest, *injected_bugs: PropertyTest, effort: Effort = "quick"
 ) -> Iterator[GuaranteeCheck]:
     """Yield a check that the test passes, and for each injected bug a check that the test fails with the bug.
 
@@ -56,15 +57,18 @@ def property_test_checks(
         command=f"logproof verify {guarantee_id(clause)}",
         evidence=(Evidence(clause, kind, subject, test.__name__, bugs),),
         run=partial(run_test, test),
+        effort=effort,
     )
     yield check
     for bug in injected_bugs:
         yield replace(check, name=f"{name}-{bug.__name__}", run=partial(run_injected_bug, bug))
 
 
-def comparison_checks(subject: str, test: PropertyTest, *injected_bugs: PropertyTest) -> Iterator[GuaranteeCheck]:
+def comparison_checks(
+    subject: str, test: PropertyTest, *injected_bugs: PropertyTest, effort: Effort = "quick"
+) -> Iterator[GuaranteeCheck]:
     """The checks of a test that compares a formula with the reference cluster, and so is evidence of both kinds."""
-    for check in property_test_checks("M", subject, test, *injected_bugs):
+    for check in property_test_checks("M", subject, test, *injected_bugs, effort=effort):
         (mathematical,) = check.evidence
         simulated = replace(mathematical, kind="S")
         yield replace(check, evidence=(mathematical, simulated))

@@ -13,9 +13,10 @@ from logproof.checkers.reference.scenes.scene import Scene
 from logproof.checkers.results.spec_runs import merge_runs
 from logproof.checkers.search.fault_sequences import ALL, Enumeration, describe_bounds, enumerate_faults, try_sequences
 from logproof.checkers.search.seeds import run_seed
-from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck, Pairs, Stage
+from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck, Pairs, Stage
 from logproof.checkers.verify.fuzzing import FAMILY, list_examinations
 from logproof.checkers.verify.seeded_tests import outcome_of_failure
+from logproof.specs.catalogue.listing import Effort
 
 PREFIX: Final = "scene-"
 SOME_PAIRS: Final = 80

@@ -289,7 +289,7 @@ SEEDED_TESTS = (
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    yield from property_test_checks("S", SUBJECT, crashes_leave_a_prefix)
+    yield from property_test_checks("S", SUBJECT, crashes_leave_a_prefix, effort="default")
     yield from property_test_checks("S", SUBJECT, disk_errors_lose_nothing, log_that_does_not_stop)
     yield from property_test_checks("S", SUBJECT, misdirected_writes_are_noticed, recovery_that_cuts_whatever_is_wrong)
     yield from property_test_checks("S", SUBJECT, indexes_find_what_a_scan_finds)

@@ -1,5 +1,6 @@
 """The spec `consumer_end_to_end`: the theorem of `end_to_end` with all steps of a group of KIP-848."""
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.end_to_end import state
 from logproof.specs.end_to_end.spec import DEFAULTS, with_logs
 from logproof.specs.end_to_end.without_assumptions import WITHOUT_EXPECTATIONS
@@ -18,4 +19,13 @@ SPEC = with_logs(
     state=State,
     variants=WITHOUT_EXPECTATIONS,
     defaults={**DEFAULTS, "members": 1, "delays": 0},
+)
+LISTING = Listing(
+    further=(
+        {"members": 1, "max_time": 1, "max_writes": 2, "delays": 1, "unreplicated": 1},
+        {"members": 1, "max_faults": 1, "resets": 1},
+        {"max_disturbances": 1, "slow_consumers": 1, "batching": 1, "max_epoch": 4},
+        {"reading": 0, "max_disturbances": 1, "instances": 1, "members": 2, "max_epoch": 3},
+    ),
+    larger=(Search("deep", {"members": 2}),),
 )

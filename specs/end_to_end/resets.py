@@ -24,6 +24,7 @@ FOLLOWER_OUT_OF_RANGE_RESETS = ablation(
     "follower_out_of_range_resets",
     "A member takes OFFSET_OUT_OF_RANGE for the leader's if it has no preferred replica by now (Apache Kafka 4.4).",
     Expect("acknowledged_records_are_processed", 14, {"members": 1, "resets": 1}),
+    finding="follower-reset",
 )
 
 # What a member has heard before its reset.

@@ -246,6 +246,8 @@ class Ablation:
     doc: str
     expects: tuple[Expect, ...]
     place: Place = field(compare=False)
+    finding: str | None = None
+    """In an included spec, the page in docs/findings/ if Apache Kafka lacks this guard."""
     comparisons: dict[int, Place] = field(default_factory=dict, init=False, compare=False, repr=False)
     """The values from which declarations have taken it to differ."""
 
@@ -274,9 +276,9 @@ class Ablation:
         raise SpecError(message)
 
 
-def ablation(name: str, doc: str, *expects: Expect) -> bool:
+def ablation(name: str, doc: str, *expects: Expect, finding: str | None = None) -> bool:
     """Declare an ablation: the guard that is switched off, with its source, and the properties that this violates."""
-    return cast("bool", Ablation(name, doc, expects, place_of_declaration()))
+    return cast("bool", Ablation(name, doc, expects, place_of_declaration(), finding))
 
 
 def calling_frame() -> FrameType:

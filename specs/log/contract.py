@@ -10,6 +10,7 @@ Source: the Apache Kafka documentation, "Guarantees" and "Message Delivery Seman
 Left out: retention, compaction, transactions.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.contract_rules import Rule, enforce
 from logproof.specs.language import NONE, Array, Bool, Expect, Id, Int, Maybe, Record, Spec, ablation, action, bound
 from logproof.specs.log.log_order import LOG_SIZE, MAX_RECORDS
@@ -154,3 +155,4 @@ SPEC = Spec(
     reachable=(retry_is_duplicated,),
     defaults={"log_size": 2, "max_records": 2},
 )
+LISTING = Listing(is_slow=True)

@@ -7,6 +7,7 @@ Source: the Apache Kafka documentation, "Replication" and "Guarantees"; Kreps, T
 Left out: uncommitted records in the log, consumers, retention, compaction, more than one partition.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import NONE, Array, Int, Maybe, Record, Spec, action, bound
 
 LOG_SIZE = bound("log_size", 3, low=1, high=8, doc="records that fit the log")
@@ -95,3 +96,4 @@ SPEC = Spec(
     reachable=(log_is_full, record_is_passed_over),
     auxiliary_invariants=(free_offsets_are_empty,),
 )
+LISTING = Listing()

@@ -18,6 +18,7 @@ position is reset (see `specs.offsets.consumer`); when records are due for remov
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import NONE, Array, Bool, Expect, Id, Int, Maybe, Record, Spec, ablation, action, bound
 
 LOG_SIZE = bound("log_size", 2, low=1, high=8, doc="records that fit the log")
@@ -354,4 +355,10 @@ SPEC = Spec(
     step_properties=(committed_records_are_final, only_replaced_records_become_optional, log_starts_never_go_back),
     auxiliary_invariants=(only_committed_records_are_acknowledged, any_two_records_are_in_order),
     reachable=(consumer_has_skipped_a_replaced_record,),
+)
+LISTING = Listing(
+    larger=(
+        Search("default", {"log_size": 3, "consumers": 1}),
+        Search("default", {"producers": 2, "max_records": 3, "consumers": 1}),
+    )
 )

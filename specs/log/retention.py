@@ -9,6 +9,7 @@ Source: KIP-107; UnifiedLog (maybeIncrementLogStartOffset, deleteOldSegments, up
 Left out: the records themselves and leader epochs (see `specs.replication`), unclean elections, tiered storage.
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     Array,
     Expect,
@@ -213,3 +214,4 @@ SPEC = Spec(
     reachable=(follower_is_behind_the_start,),
     columns="replicas",
 )
+LISTING = Listing(larger=(Search("deep", {"replicas": 4, "log_size": 4}),))

@@ -9,6 +9,7 @@ to chapter 4 of Ongaro's dissertation, for changes of the voters before a leader
 Left out: what `specs.quorum.protocol` adds to this.
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     NONE,
     Array,
@@ -369,3 +370,4 @@ SPEC = Spec(
     reachable=(voters_have_changed, change_is_undone),
     columns="logs",
 )
+LISTING = Listing(larger=(Search("deep", {"voters": 5, "log_size": 3}),))

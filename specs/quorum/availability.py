@@ -13,6 +13,7 @@ Left out: the log, which is equally complete everywhere; restarts; links that wo
 
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Array,
@@ -357,3 +358,4 @@ SPEC = Spec(
     ),
     columns="voters",
 )
+LISTING = Listing()

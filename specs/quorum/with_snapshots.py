@@ -8,6 +8,7 @@ Source and Left out: see `specs.quorum.snapshots`.
 from dataclasses import replace
 from typing import cast
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import Ablation, Expect, Variant
 from logproof.specs.quorum import protocol, state
 from logproof.specs.quorum.properties import snapshots_replace_their_prefix
@@ -37,4 +38,11 @@ SPEC = replace(
     reachable=(follower_loads_snapshot,),
     variants=tuple(redeclare(flag) for flag in protocol.SPEC.ablations),
     defaults={"max_epoch": 2, "snapshots": 1},
+)
+LISTING = Listing(
+    further=(
+        {"max_epoch": 2, "log_size": 1, "pre_votes": 1},
+        {"max_epoch": 2, "log_size": 1, "max_lost_disks": 1},
+        {"max_epoch": 1, "log_size": 3, "voter_changes": 1},
+    )
 )

@@ -11,6 +11,7 @@ Source: KIP-429, KIP-848. `specs.rebalancing.small.cooperative.protocol` refines
 Left out: how balanced an assignment is (see `logproof assignor`).
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.contract_rules import Rule, enforce
 from logproof.specs.language import NONE, Array, Expect, Int, Maybe, Record, Spec, ablation, action, members_of
 from logproof.specs.rebalancing.small.cooperative.protocol import MAX_GENERATION, MEMBER, MEMBERS, OWNED, PARTITION
@@ -172,3 +173,4 @@ SPEC = Spec(
     defaults={"members": 2, "max_generation": 1},
     columns="members",
 )
+LISTING = Listing()

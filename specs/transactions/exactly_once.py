@@ -16,6 +16,7 @@ Apache Kafka; the JIRA issues that are named below.
 Left out: offsets and groups that expire meanwhile, which `specs.offsets.findings.transactional_offsets` has.
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     NONE,
     Array,
@@ -370,4 +371,7 @@ SPEC = Spec(
     ),
     refines=(Refinement(processed_once.SPEC, decided, {"inputs": INPUTS}),),
     columns="members",
+)
+LISTING = Listing(
+    liveness=(Search("default"),), larger=(Search("deep", {"inputs": 3, "max_generation": 4, "max_faults": 3}),)
 )

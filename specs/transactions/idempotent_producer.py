@@ -25,6 +25,7 @@ unclean elections, more than one partition.
 from collections.abc import Mapping
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Array,
@@ -339,3 +340,4 @@ SPEC = Spec(
     reachable=(all_is_acknowledged, all_is_in_doubt),
     columns="replicas",
 )
+LISTING = Listing()

@@ -21,6 +21,7 @@ before it reads the next one of that connection. So several batches are written 
 responses.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Expect,
     Int,
@@ -205,3 +206,4 @@ SPEC = Spec(
     invariants=(written_once,),
     reachable=(batch_is_lost_and_written_again, all_in_flight_is_in_doubt),
 )
+LISTING = Listing()

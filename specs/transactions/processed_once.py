@@ -6,6 +6,7 @@ Source: KIP-98, KIP-129, KIP-447.
 Left out: more than one input partition; inputs with several outputs or none.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import Array, Int, Record, Spec, action, bound
 
 INPUTS = bound("inputs", 3, low=1, high=5, doc="records of the input partition")
@@ -52,3 +53,4 @@ SPEC = Spec(
     invariants=(once_or_not_at_all,),
     reachable=(all_is_processed,),
 )
+LISTING = Listing()

@@ -22,6 +22,7 @@ Left out: what the other specs of `specs.transactions` have; sequence numbers (s
 `specs.transactions.idempotent_producer`).
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     NONE,
     Bool,
@@ -399,4 +400,10 @@ SPEC = Spec(
     reachable=(properties.all_are_committed, properties.aborted_record_is_hidden),
     liveness=(STABLE_OFFSET_MOVES,),
     variants=ablations.VARIANTS,
+)
+LISTING = Listing(
+    larger=(
+        Search("deep", {"max_transactions": 3, "max_producer_epoch": 5, "log_size": 6}),
+        Search("deep", {"partitions": 2, "log_size": 3}),
+    )
 )

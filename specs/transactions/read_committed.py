@@ -10,6 +10,7 @@ Left out: epochs and the coordinator, which `specs.transactions.protocol` has; c
 `specs.log.compaction_transactions` has.
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     NONE,
     Bool,
@@ -225,3 +226,4 @@ SPEC = Spec(
     invariants=(last_stable_offset_is_exact, consumer_has_the_committed_records),
     reachable=(aborted_record_is_passed,),
 )
+LISTING = Listing(larger=(Search("deep", {"producers": 3, "log_size": 7}),))

@@ -13,6 +13,7 @@ Source: Cleaner.cleanInto and Cleaner.shouldDiscardBatch of Apache Kafka; KIP-98
 Left out: transactions that abort; later transactions of the same producer, whose markers would end the old one, too.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Array,
     Bool,
@@ -169,3 +170,4 @@ SPEC = Spec(
     invariants=(ended_transactions_have_markers,),
     reachable=(marker_is_removed,),
 )
+LISTING = Listing()

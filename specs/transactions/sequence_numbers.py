@@ -11,6 +11,7 @@ Left out: replicas (see `specs.transactions.idempotent_producer`). Numbers that 
 forgotten the producer: the partition would take the second batch for a first one.
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     NONE,
     Array,
@@ -252,3 +253,4 @@ SPEC = Spec(
     reachable=(all_is_answered,),
     columns="partitions",
 )
+LISTING = Listing(larger=(Search("deep", {"max_records": 6, "max_faults": 3}),))

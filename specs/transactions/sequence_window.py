@@ -10,6 +10,7 @@ Left out: restarts and late batches of an old epoch, which `specs.transactions.i
 leaves out.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import Array, Expect, Id, Int, Record, Spec, ablation, action, bound
 
 REPLICAS = bound("replicas", 3, low=1, high=5, doc="replicas of the partition")
@@ -186,3 +187,4 @@ SPEC = Spec(
     invariants=(written_once_and_in_order, sequences_are_offsets, logs_end_within_the_window),
     reachable=(window_has_moved,),
 )
+LISTING = Listing()

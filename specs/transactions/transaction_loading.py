@@ -15,6 +15,7 @@ Left out: unclean elections, disks that lose records, later transactions of the 
 the leader and the ISR (see `whole_replication`). Of a replaced coordinator, only the markers under way remain.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Array,
@@ -310,3 +311,4 @@ SPEC = Spec(
     reachable=(all_partitions_commit,),
     columns="replicas",
 )
+LISTING = Listing()

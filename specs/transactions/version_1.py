@@ -11,6 +11,7 @@ Left out: as in `specs.transactions.protocol`.
 
 from dataclasses import replace
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import Bool, Expect, Fairness, ablation, action
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.transactions import protocol
@@ -96,4 +97,8 @@ SPEC = replace(
     ),
     variants=tuple(redeclare(flag, EXPECTATIONS) for flag in protocol.SPEC.ablations),
     defaults={"version": 1},
+)
+LISTING = Listing(
+    liveness=(Search("default"),),
+    larger=(Search("deep", {"partitions": 2, "log_size": 3, "max_coordinator_epoch": 0, "max_expirations": 0}),),
 )

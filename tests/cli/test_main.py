@@ -244,7 +244,7 @@ def test_an_error_in_a_custom_spec_is_reported_with_its_line(
             (*REPLICATION[1:], "--property", "safe"),
             "replication has no property 'safe'; it has strong_isr, weak_isr, ",
         ),
-        (("raft",), "unknown spec 'raft'; choose from replication, "),
+        (("raft",), "unknown spec 'raft'; choose from administration, "),
         (("gone.py:SPEC",), "gone.py: there is no such file"),
         (("gone.py",), "gone.py: name the spec in the file, as in path/to/own_spec.py:SPEC"),
         (("replication", "--jobs", "0"), "--jobs 0: must be 1 or more"),

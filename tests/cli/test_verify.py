@@ -13,7 +13,7 @@ import pytest
 
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.verify import catalogue
-from logproof.checkers.verify.check import CheckOutcome, Effort, Evidence, Examination, GuaranteeCheck
+from logproof.checkers.verify.check import CheckOutcome, Evidence, Examination, GuaranteeCheck
 from logproof.checkers.verify.core import CORE_FUZZERS
 from logproof.checkers.verify.model_checking import evidence_of, expected_violations, fixed_check, violation_check
 from logproof.checkers.verify.results.coverage import refuted_evidence
@@ -23,6 +23,7 @@ from logproof.cli.main import main
 from logproof.cli.verify_selection import select_checks
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
+from logproof.specs.catalogue.listing import Effort
 from logproof.specs.followed import MAIN_SPECS
 from logproof.specs.log.log_order import SPEC as LOG_ORDER
 from logproof.specs.replication.small.alter_partition import SPEC as ALTER_PARTITION

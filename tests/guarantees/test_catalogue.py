@@ -3,7 +3,7 @@
 import msgspec
 import pytest
 
-from logproof.checkers.verify.catalogue import SLOW, engine_checks
+from logproof.checkers.verify.catalogue import engine_checks
 from logproof.checkers.verify.check import CheckOutcome
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from tests.command_line import logproof
@@ -21,10 +21,6 @@ def test_the_checks_that_concern_no_guarantee_keep_their_verdicts():
 
 def test_every_check_has_its_own_name():
     assert len({check.name for check in CHECKS}) == len(CHECKS)
-
-
-def test_the_checks_that_are_listed_by_name_exist():
-    assert SLOW <= {check.name for check in CHECKS}
 
 
 def report(case, outcome):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from dataclasses import replace
 
 import pytest
 
-from logproof.specs.catalogue import NAMES, all_specs, find_spec
+from logproof.specs.catalogue import NAMES, all_specs, find_modules, find_spec
 from logproof.specs.language import SpecError
 from logproof.specs.language.properties import first_sentence, properties
 from tests.checkers import toys
@@ -16,8 +18,37 @@ def test_every_spec_is_found_under_its_own_name() -> None:
     assert tuple(spec.name for spec in all_specs()) == NAMES
 
 
+def listed(name):
+    return f'raise ImportError\nSPEC = Spec(\n    name="{name}",\n    doc="A spec.",\n)\nLISTING = Listing()\n'
+
+
+def test_a_module_with_a_listing_is_found_without_an_import(tmp_path) -> None:
+    (tmp_path / "area").mkdir()
+    (tmp_path / "area" / "first.py").write_text(listed("queue"))
+    (tmp_path / "second.py").write_text(listed("lock"))
+    (tmp_path / "part.py").write_text(listed("part").replace("LISTING", "# LISTING"))
+    assert list(find_modules(tmp_path).items()) == [("lock", "second"), ("queue", "area.first")]
+    (tmp_path / "third.py").write_text(listed("lock"))
+    with pytest.raises(SpecError, match=r"specs\.second and specs\.third both list a spec 'lock'"):
+        find_modules(tmp_path)
+    (tmp_path / "third.py").write_text("SPEC = spec_of(NAME)\nLISTING = Listing()\n")
+    with pytest.raises(SpecError, match=r'specs\.third has a LISTING, so it must have name="\.\.\."'):
+        find_modules(tmp_path)
+
+
+def test_one_spec_is_loaded_without_the_others() -> None:
+    code = (
+        "import sys; from logproof.specs.catalogue import MODULES, find_spec; find_spec('log_order'); "
+        "print(*(name for name, module in MODULES.items() if f'logproof.specs.{module}' in sys.modules))"
+    )
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)  # noqa: S603
+    assert done.stdout == "log_order\n"
+
+
 def test_a_name_that_is_not_there_is_told_which_are() -> None:
-    with pytest.raises(SpecError, match=r"^unknown spec 'catalogue'; choose from replication, .*path/to/file\.py:NAME"):
+    with pytest.raises(
+        SpecError, match=r"^unknown spec 'catalogue'; choose from administration, .*path/to/file\.py:NAME"
+    ):
         find_spec("catalogue")
 
 

@@ -40,6 +40,7 @@ PROOFS = (
     ).as_proof(
         "A new coordinator that waits until all it has loaded is committed returns every acknowledged commit.",
         assumptions=("all replicas of the coordinator's log are in sync",),
+        is_slow=True,
     ),
     ProtocolProof(
         "old_coordinator",
@@ -48,6 +49,7 @@ PROOFS = (
         effects={"OFF-1.last": DroppedEffect(old.commit, commit_is_not_stored, "answers_have_earlier_commits")},
     ).as_proof(
         "A coordinator that responds only after enough followers have fetched again returns every commit that was "
-        "acknowledged before the request, even if another coordinator has replaced it."
+        "acknowledged before the request, even if another coordinator has replaced it.",
+        is_slow=True,
     ),
 )

@@ -324,6 +324,7 @@ PROOFS = (
         {"nodes": 3, "keys": "any", "capacity": "any", "as a whole": "3 keys on 2 nodes, in any orders"},
         prove_bounded_loads,
         bounds_deep={"nodes": 6, "as a whole": "3 keys on 3 nodes, in any orders"},
+        is_slow=True,
     ),
     Proof(
         "sticky_turns",

@@ -303,6 +303,7 @@ PROOFS = (
         {"brokers": "2 to 6", "partitions": "any", "start and shift": "any", "lists": "of 2 and 3 brokers"},
         prove_rounds,
         bounds_deep={"brokers": "2 to 16", "lists": "of 2 to 5 brokers"},
+        is_slow=True,
     ),
     Proof(
         "placement_over_racks",
@@ -327,5 +328,6 @@ PROOFS = (
         {"brokers of racks": "2; 3; 1, 1; 2, 2; 2, 1", "partitions": "2 to 4", "draws": "any"},
         prove_striped,
         bounds_deep={"brokers of racks": "2; 3; 1, 1; 2, 2; 2, 1; 1, 1, 1", "partitions": "2 to 7"},
+        is_slow=True,
     ),
 )

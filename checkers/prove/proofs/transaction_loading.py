@@ -21,6 +21,7 @@ PROOFS = (
         },
     ).as_proof(
         "If a coordinator sends the markers of a loaded decision only when the high watermark has passed it, each "
-        "partition ends the transaction as its producer is told."
+        "partition ends the transaction as its producer is told.",
+        is_slow=True,
     ),
 )

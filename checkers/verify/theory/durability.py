@@ -76,4 +76,4 @@ def last_replica_standing() -> PropertyTestResult:
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from comparison_checks("durability", chain_agrees_with_the_cluster, last_replica_standing)
-    yield from comparison_checks("durability", chain_agrees_with_weaker_settings)
+    yield from comparison_checks("durability", chain_agrees_with_weaker_settings, effort="default")

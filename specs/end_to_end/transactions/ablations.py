@@ -21,6 +21,7 @@ TORN_TRANSACTION = ablation(
     "The offset of a transaction gets another marker than its outputs (Apache Kafka 4.4, in four findings).",
     Expect(ONCE, 22, ONE_MEMBER),
     Expect(ALL, 12, ONE_MEMBER),
+    finding="uncommitted-decision",
 )
 POSITION_KEPT_AFTER_ABORT = ablation(
     "position_kept_after_abort",
@@ -46,6 +47,7 @@ COMMIT_OVERTAKES_OUTPUT = ablation(
     "commit_overtakes_output",
     "The producer asks to commit before the last output of its transaction is acknowledged (Apache Kafka 4.4).",
     Expect(ALL, 12, ONE_MEMBER | {"slow_outputs": 1}),
+    finding="early-end-txn",
 )
 READ_UNCOMMITTED = ablation(
     "read_uncommitted",

@@ -1,10 +1,11 @@
 """The spec `classic_exactly_once`: the theorem of `exactly_once_processing` with all steps of a classic group."""
 
 from logproof.specs.catalogue.kafka_rules import with_kafka_rules
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.end_to_end import classic as end_to_end
 from logproof.specs.end_to_end.transactions import state
 from logproof.specs.end_to_end.transactions.ablations import ONCE
-from logproof.specs.end_to_end.transactions.spec import DEFAULTS, with_transactions
+from logproof.specs.end_to_end.transactions.spec import DEFAULTS, OF_PLAIN_COMMITS, with_transactions
 from logproof.specs.end_to_end.transactions.without_assumptions import OF_PROTOCOLS
 from logproof.specs.language import Expect, contains
 from logproof.specs.rebalancing.classic_group_offsets.state import ABSENT, MAX_DISTURBANCES, MEMBERS, STALLED
@@ -42,4 +43,16 @@ COMPOSED = with_transactions(
     expects={"missed_generation_ignored": (Expect(ONCE, 40, DISTURBED_TWICE),)},
     defaults=DEFAULTS,
 )
-SPEC = with_kafka_rules(COMPOSED)
+SPEC = with_kafka_rules(COMPOSED, without=OF_PLAIN_COMMITS)
+LISTING = Listing(
+    further=(
+        {"input_transactions": 1, "slow_outputs": 1},
+        {"members": 1, "max_faults": 1, "resets": 1},
+        {"reading": 0, "max_disturbances": 1, "instances": 1, "members": 2, "max_generation": 2},
+    ),
+    larger=(Search("deep", {"members": 2}),),
+    with_kafka_rules=(
+        Search("deep", {"slow_outputs": 1}),
+        Search("deep", {"members": 2, "max_disturbances": 2, "instances": 1, "max_generation": 3}),
+    ),
+)

@@ -6,7 +6,8 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
 
-from logproof.specs.catalogue.kafka_rules import with_kafka_rules
+from logproof.specs.catalogue.kafka_rules import kafka_rules_of, with_kafka_rules
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.end_to_end import spec as end_to_end
 from logproof.specs.end_to_end.transactions import (
     inductive_invariant,
@@ -17,9 +18,12 @@ from logproof.specs.end_to_end.transactions import (
 from logproof.specs.end_to_end.transactions.state import State
 from logproof.specs.end_to_end.transactions.view import with_outputs
 from logproof.specs.language import NONE, Include, Spec, compose
+from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.offsets.group_offsets import roles
 from logproof.specs.offsets.group_offsets.state import NO_OWNER
 
+OF_PLAIN_COMMITS: Final = kafka_rules_of(group_offsets.SPEC)
+"""These rules of Kafka are about commits outside of transactions."""
 DEFAULTS: Final[Mapping[str, int]] = {"max_commits": 2, "max_writes": 2, "max_faults": 0}
 
 
@@ -69,5 +73,22 @@ SPEC = with_kafka_rules(
         variants=without_assumptions.VARIANTS,
         expects=without_assumptions.OF_THE_INPUTS,
         defaults={**DEFAULTS, "max_writes": 3, "max_faults": 1},
-    )
+    ),
+    without=OF_PLAIN_COMMITS,
+)
+LISTING = Listing(
+    further=(
+        {"members": 1, "input_transactions": 1, "slow_outputs": 1},
+        {"members": 1, "max_faults": 1, "resets": 1},
+    ),
+    larger=(
+        Search("default", {"members": 1, "max_offset": 2, "max_faults": 0}),
+        Search("default", {"members": 1, "input_transactions": 1, "slow_outputs": 1}),
+        Search("deep", {"members": 1, "max_offset": 2, "max_faults": 2}),
+        Search("deep", {"max_offset": 2, "max_faults": 0}),
+    ),
+    with_kafka_rules=(
+        Search("default", {"members": 1, "resets": 1, "slow_outputs": 1, "max_commits": 1}),
+        Search("deep", {"members": 1, "resets": 1}),
+    ),
 )

@@ -94,6 +94,7 @@ EMPTY_COMMIT = Variant(
     "A member has lost its assignment within a transaction, and commits its outputs with no offset (Apache Kafka 4.4).",
     adds=(transaction_commit_without_offset,),
     expects=(Expect(WITH_OFFSET, 9, ONE_MEMBER), Expect(ONCE, 16, {})),
+    finding="empty-commit",
 )
 COMPACTION = cast("Ablation", end_to_end.COMPACTION_REMOVES_RECORD)
 VARIANTS = (

@@ -22,6 +22,7 @@ time), zombies (a replica that does not know the leader's epoch yet neither clea
 between replicas (a follower reads its leader's log atomically; see `specs.replication.whole_replication`).
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import NONE, Bool, Eventually, Fairness, Spec, action, contains, insert, remove
 from logproof.specs.log.compaction import ablations, properties, state
 from logproof.specs.log.compaction.state import KEY, KEYS, LOG_SIZE, OFFSET, REPLICA, REPLICAS, Replica, State
@@ -332,3 +333,4 @@ SPEC = Spec(
     ),
     columns="replicas",
 )
+LISTING = Listing(liveness=(Search("default"),), larger=(Search("deep", {"keys": 2}),))

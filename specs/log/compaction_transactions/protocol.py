@@ -17,6 +17,7 @@ Left out: tombstones, elections with divergent logs (see `specs.log.compaction`:
 replicas at once, so that any of them may lead), the time until the delete horizon of a marker, producers that expire.
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import NONE, Bool, Maybe, Spec, action, contains, insert, remove
 from logproof.specs.log.compaction_transactions import ablations, properties, state
 from logproof.specs.log.compaction_transactions.state import KEY, LOG_SIZE, OFFSET, PRODUCER, REPLICA, REPLICAS, State
@@ -239,3 +240,4 @@ SPEC = Spec(
     ),
     columns="replicas",
 )
+LISTING = Listing(is_slow=True, larger=(Search("deep", {"keys": 2}),))

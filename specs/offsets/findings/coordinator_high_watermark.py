@@ -16,6 +16,7 @@ Left out: replicas that are not in sync, commits that another leader replaces, a
 wait for the high watermark in Apache Kafka, too.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import Array, Expect, Id, Int, Record, Spec, ablation, action, bound
 
 REPLICAS = bound("replicas", 3, low=2, high=4, doc="replicas of the partition, all in sync")
@@ -186,3 +187,4 @@ SPEC = Spec(
     reachable=(high_watermark_is_behind, new_coordinator_answers),
     columns="replicas",
 )
+LISTING = Listing()

@@ -13,6 +13,7 @@ Left out: requests that name the topic by its id (OffsetFetch from version 10 on
 values of offsets.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import NONE, Bool, Expect, Int, Maybe, Record, Spec, ablation, action, bound
 
 TOPICS = bound("topics", 2, low=2, high=6, doc="how often a topic of this name is created")
@@ -113,3 +114,4 @@ SPEC = Spec(
     invariants=(committed_offset_is_of_this_topic,),
     reachable=(offset_outlives_its_topic,),
 )
+LISTING = Listing()

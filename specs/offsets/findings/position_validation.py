@@ -21,6 +21,7 @@ Left out: high watermarks (a consumer reads only what is replicated), epochs wit
 at the start of the log, and consumers that leave the decision to their application (auto.offset.reset=none).
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Array,
@@ -280,3 +281,4 @@ SPEC = Spec(
     invariants=(no_record_is_skipped,),
     reachable=(answer_names_another_epoch, log_is_cut_below_the_committed_offset),
 )
+LISTING = Listing()

@@ -18,6 +18,7 @@ Left out: the log itself, and how long a new coordinator takes to load it (see
 `specs.offsets.findings.coordinator_high_watermark`).
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Array,
@@ -179,3 +180,4 @@ SPEC = Spec(
     reachable=(old_coordinator_is_asked, new_coordinator_answers),
     columns="brokers",
 )
+LISTING = Listing()

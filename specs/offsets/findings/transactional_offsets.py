@@ -17,6 +17,7 @@ because of a timeout.
 
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Bool,
     Expect,
@@ -235,3 +236,4 @@ SPEC = Spec(
     step_properties=(committed_transaction_counts,),
     reachable=(offset_expires_after_a_transaction,),
 )
+LISTING = Listing()

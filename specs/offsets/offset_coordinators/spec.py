@@ -2,7 +2,8 @@
 
 from functools import partial
 
-from logproof.specs.catalogue.kafka_rules import with_kafka_rules
+from logproof.specs.catalogue.kafka_rules import kafka_rules_of, with_kafka_rules
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import Include, Node, Nodes, compose, together
 from logproof.specs.language.placement import declared_node
 from logproof.specs.offsets.group_offsets import coordinator
@@ -81,5 +82,18 @@ SPEC = with_kafka_rules(
         defaults={"members": 1, "max_writes": 1, "max_faults": 0},
         nodes=NODES,
         view=partial(with_brokers, GROUP_OFFSETS.view),
-    )
+    ),
+    without=kafka_rules_of(GROUP_OFFSETS),  # this spec leaves their properties to that one
+)
+LISTING = Listing(
+    is_slow=True,
+    further=({"max_entries": 2, "max_faults": 1, "other_writes": 1, "marks": 0, "max_leader_epoch": 1},),
+    larger=(
+        Search("default", {"max_entries": 2, "max_faults": 1, "other_writes": 1, "marks": 0}),
+        Search("deep", {"max_faults": 1, "other_writes": 1}),
+    ),
+    with_kafka_rules=(
+        Search("default", {"max_faults": 1, "max_entries": 2}),
+        Search("default", {"max_faults": 1, "max_entries": 1, "marks": 0, "max_leader_epoch": 4}),
+    ),
 )

@@ -19,6 +19,7 @@ that are not yet replicated (an append is durable immediately), offsets of topic
 commits, KIP-848's member epochs.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import NONE, Bool, Spec, action
 from logproof.specs.offsets.small import ablations, properties, state
 from logproof.specs.offsets.small.state import BROKER, EPOCH, MAX_TIME, MEMBER, OWNER, RETENTION, State
@@ -314,3 +315,4 @@ SPEC = Spec(
     ),
     columns="members",
 )
+LISTING = Listing()

@@ -30,6 +30,7 @@ MISSED_GENERATION_IGNORED = ablation(
     "missed_generation_ignored",
     "G02, KIP-792: a member that has missed a generation goes on with its partitions until it has its assignment.",
     Expect("one_owner", 24, DISTURBED_TWICE),
+    finding="missed-generation",
 )
 
 
@@ -52,6 +53,7 @@ GENERATION_REUSED = ablation(
     "generation_reused",
     "The number of a generation is not logged when it begins, and may come again after a fail-over (Apache Kafka 4.4).",
     Expect("one_owner", 26, DISTURBED_TWICE),
+    finding="missed-generation",
 )
 NO_SYNC_TIMEOUT = ablation(
     "no_sync_timeout",

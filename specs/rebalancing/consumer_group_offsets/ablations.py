@@ -1,5 +1,6 @@
 """The guards of `consumer_group` that can be switched off: the bug that each one prevents, and what breaks."""
 
+from logproof.specs.catalogue.kafka_rules import NO_FINDING
 from logproof.specs.language import Expect, ablation
 
 DEFAULTS = {"members": 2, "partitions": 1, "max_epoch": 8, "max_disturbances": 1, "commits": 1, "instances": 1}
@@ -12,15 +13,18 @@ UNTAKEN_PARTITIONS_NOT_NAMED = ablation(
     "A heartbeat does not name the partitions that the consumer is about to take (Apache Kafka 4.4).",
     Expect("one_owner", 17, BOUNDS),
     Expect("late_commits_are_refused", 24, BOUNDS),
+    finding="rewound-offsets",
 )
 OLD_ASSIGNMENT_APPLIED = ablation(
     "old_assignment_applied",
     "G12: a fenced consumer goes on to take the partitions that it was told to take before (Apache Kafka 4.4).",
     Expect("owner_may_commit", 15, BOUNDS),
+    finding="outdated-assignment",
 )
 COMMIT_CHECKED_BY_EPOCH_ALONE = ablation(
     "commit_checked_by_epoch_alone",
     "A member may commit any partition at its current epoch, also one that it has given up (Apache Kafka 4.4).",
+    finding="kept-epoch",
 )
 COMMIT_NEEDS_CURRENT_EPOCH = ablation(
     "commit_needs_current_epoch",
@@ -36,6 +40,7 @@ INHERITED_PARTITIONS_LACK_EPOCH = ablation(
     "inherited_partitions_lack_epoch",
     "The partitions that a static member takes over count as its own since epoch 0 (Apache Kafka 4.4).",
     Expect("late_commits_are_refused", 21, BOUNDS | {"max_disturbances": 2}),
+    finding="inherited-commit",
 )
 PARTITION_EPOCH_LOST = ablation(
     "partition_epoch_lost",
@@ -51,6 +56,7 @@ SECOND_JOIN_REFUSED = ablation(
     "second_join_refused",
     "G13: a member that has no response to its first heartbeat sends it again, and is refused.",
     Expect("group_settles", 9, WITHOUT_COMMITS),
+    finding=NO_FINDING,
 )
 NAMED_PARTITIONS_TAKEN_FOR_ALL = ablation(
     "named_partitions_taken_for_all",

@@ -12,6 +12,7 @@ Left out: the positions and the offsets of transactions, which the main spec's m
 
 from dataclasses import replace
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     NONE,
     Array,
@@ -239,4 +240,16 @@ SPEC = replace(
     may_be_vacuous=tuple(WITH_HISTORY[step] for step in spec.SPEC.may_be_vacuous),
     variants=tuple(redeclare(flag, EXPECTATIONS) for flag in spec.SPEC.ablations),
     defaults={"members": 1, "recipe": COMMITS_FIRST},
+)
+
+LISTING = Listing(
+    is_slow=True,
+    further=({"members": 1, "listener": 1, "wakeups": 1, "exceptions": 1, "static": 1, "late_offsets": 1},),
+    larger=(
+        Search("deep", spec.ALL_FEATURES | {"recipe": 0, "records": 2}),
+        Search("deep", spec.ALL_FEATURES | {"recipe": 1, "records": 2}),
+        Search("deep", spec.ALL_FEATURES | {"recipe": 2, "records": 2}),
+        Search("deep", spec.ALL_FEATURES | {"recipe": 3, "records": 2}),
+        Search("deep", {"members": 2, "partitions": 2, "max_faults": 0}),
+    ),
 )

@@ -20,6 +20,7 @@ Left out: late requests and a second process with the same instance id (see `con
 unsubscribe(); torn transactions.
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import Expect, Spec, Variant
 from logproof.specs.rebalancing.consumer_threads import (
     ablations,
@@ -84,4 +85,20 @@ SPEC = Spec(
         ),
     ),
     columns="consumers",
+)
+LISTING = Listing(
+    is_slow=True,
+    further=(
+        {"recipe": 2},
+        {"members": 1, "listener": 1, "wakeups": 1, "exceptions": 1, "static": 1, "late_offsets": 1, "recipe": 2},
+    ),
+    larger=(
+        Search("default", {"recipe": 0, "listener": 1, "wakeups": 1}),
+        Search("default", {"recipe": 2, "listener": 1, "wakeups": 1}),
+        Search("deep", {"recipe": 1, "listener": 1, "wakeups": 1}),
+        Search("deep", {"listener": 1, "explicit": 1, "early_metadata": 1, "max_epoch": 3}),
+        Search("deep", {"recipe": 2, "partitions": 2, "max_faults": 0}),
+        Search("deep", {"recipe": 2, "listener": 1, "exceptions": 1, "max_faults": 0}),
+        Search("deep", {"listener": 1, "explicit": 1, "static": 1, "late_offsets": 1}),
+    ),
 )

@@ -14,6 +14,7 @@ Left out: the records of the log, loads that fail although the broker leads, and
 active too early.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import Bool, Expect, Int, Record, Seq, Spec, ablation, action, append, bound, take
 
 ELECTIONS = bound("elections", 3, low=2, high=8, doc="how often the broker is elected to lead the partition")
@@ -106,3 +107,4 @@ SPEC = Spec(
     invariants=(active_coordinator_has_loaded,),
     reachable=(load_outlives_its_coordinator, broker_coordinates_again),
 )
+LISTING = Listing()

@@ -16,6 +16,7 @@ Left out: records of the target assignment and of topics, the return of a static
 tombstones, more than one partition.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Array,
@@ -292,3 +293,4 @@ SPEC = Spec(
     invariants=(replay_succeeds, replay_is_exact),
     reachable=(removal_of_the_owner_is_missed, two_members_seem_to_own_the_partition),
 )
+LISTING = Listing()

@@ -22,6 +22,7 @@ the same rules.
 
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Bool,
     Expect,
@@ -270,3 +271,4 @@ SPEC = Spec(
     invariants=(replay_succeeds, replay_is_exact),
     reachable=(offset_comes_first, end_of_classic_group_is_missed),
 )
+LISTING = Listing()

@@ -21,6 +21,7 @@ eager classic members, who have no partitions while they join.
 
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     NONE,
     Array,
@@ -388,3 +389,4 @@ SPEC = Spec(
     ),
     columns="members",
 )
+LISTING = Listing(liveness=(Search("default"),))

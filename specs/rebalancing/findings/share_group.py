@@ -23,6 +23,7 @@ Left out: more than one record, the limit of deliveries, rejected records, delet
 that responds too early writes to its log.
 """
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import (
     Array,
     Bool,
@@ -358,3 +359,4 @@ SPEC = Spec(
     ),
     columns="brokers",
 )
+LISTING = Listing(larger=(Search("deep", {"brokers": 3, "max_leader_epoch": 3, "loads": 2}),))

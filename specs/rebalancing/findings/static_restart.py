@@ -16,6 +16,7 @@ Left out: members that leave or are expelled, restarts while the leader assigns 
 `classic_group`).
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Array,
     Bool,
@@ -200,3 +201,4 @@ SPEC = Spec(
     reachable=(partition_is_withheld,),
     columns="members",
 )
+LISTING = Listing()

@@ -14,6 +14,7 @@ other partitions, since one is enough to go wrong; partitions that move (see
 `specs.rebalancing.findings.protocol_upgrade`), and the way back.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Bool,
@@ -160,3 +161,4 @@ SPEC = Spec(
     invariants=(settled_group_has_an_owner,),
     reachable=(rebalance_waits_for_a_stopped_member,),
 )
+LISTING = Listing()

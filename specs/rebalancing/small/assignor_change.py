@@ -21,6 +21,7 @@ are.
 
 from enum import IntEnum
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Array,
     Bool,
@@ -291,3 +292,4 @@ SPEC = Spec(
     invariants=(one_owner, nothing_is_owned_before_eager_assignments, members_consume_what_they_are_assigned),
     reachable=(group_is_upgraded, group_is_downgraded),
 )
+LISTING = Listing()

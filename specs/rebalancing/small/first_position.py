@@ -15,6 +15,7 @@ Left out: how offsets are committed (see `specs.offsets`); fenced members.
 
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Eventually,
@@ -166,3 +167,4 @@ SPEC = Spec(
         ),
     ),
 )
+LISTING = Listing()

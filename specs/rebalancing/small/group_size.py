@@ -18,6 +18,7 @@ Left out: static members, which count while they are away; assignments (see `cla
 
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Array,
     Bool,
@@ -252,3 +253,4 @@ SPEC = Spec(
         Eventually("consumers_are_answered", consumers_are_answered, (FAIRNESS,)),
     ),
 )
+LISTING = Listing()

@@ -17,6 +17,7 @@ generation (see `specs.offsets`).
 
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Bool,
@@ -187,3 +188,4 @@ SPEC = Spec(
         ),
     ),
 )
+LISTING = Listing()

@@ -15,6 +15,7 @@ Left out: partitions, other members, and fencing (see `consumer_group`).
 
 from typing import Final
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Bool,
     Eventually,
@@ -167,3 +168,4 @@ SPEC = Spec(
         ),
     ),
 )
+LISTING = Listing()

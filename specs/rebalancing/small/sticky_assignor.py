@@ -15,6 +15,7 @@ Left out: lost and late messages, and fail-over (see `classic_group`); members t
 different topics; partitions that return to the owner before the last one.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Array,
     Bool,
@@ -284,3 +285,4 @@ SPEC = Spec(
     step_properties=(members_keep_what_they_had,),
     reachable=(two_members_name_a_partition, expelled_member_lingers),
 )
+LISTING = Listing()

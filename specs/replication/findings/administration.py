@@ -13,6 +13,7 @@ Left out: logs and epochs (see `messages`); unclean elections (see `unclean_elec
 candidate may be elected at any time; crashes while the ELR is off; switching the ELR on.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Bool,
@@ -414,3 +415,4 @@ SPEC = Spec(
     ),
     reachable=(only_the_elr_is_left,),
 )
+LISTING = Listing()

@@ -15,6 +15,7 @@ Left out: elections and leader epochs (see `specs.replication`); the content of 
 timeout; brokers have one request in flight at a time, while this leader may send any number.
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     NONE,
     Array,
@@ -284,3 +285,4 @@ SPEC = Spec(
     step_properties=(high_watermark_never_regresses,),
     reachable=(record_is_committed, follower_is_back, request_is_stale, update_is_stale),
 )
+LISTING = Listing()

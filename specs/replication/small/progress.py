@@ -11,6 +11,7 @@ so the properties speak of the records of the true leader, and of brokers that r
 
 from dataclasses import replace
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import NONE, Eventually, Expect, Fairness, ablation, action, count
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.replication.small import messages as protocol
@@ -102,3 +103,4 @@ SPEC = replace(
     variants=tuple(redeclare(flag, {}) for flag in protocol.SPEC.ablations),
     defaults={"max_leader_epoch": 1, "max_fences": 1, "max_clean_restarts": 0, "max_reassignments": 0},
 )
+LISTING = Listing()

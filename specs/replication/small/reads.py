@@ -13,6 +13,7 @@ Left out: as in `specs.replication.small.messages`.
 
 from dataclasses import replace
 
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import NONE, Expect, ablation, action
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.replication.small import messages as protocol
@@ -130,3 +131,4 @@ SPEC = replace(
         "max_partition_epoch": 3,
     },
 )
+LISTING = Listing(larger=(Search("deep", {"max_fences": 2, "max_partition_epoch": 4}),))

@@ -16,6 +16,7 @@ Left out: the last known leader (see `administration`), the leader's recovery st
 from dataclasses import replace
 from typing import cast
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import NONE, Ablation, Variant
 from logproof.specs.language.redeclare import for_clauses
 from logproof.specs.replication.small import messages
@@ -73,3 +74,4 @@ SPEC = replace(
     refines=(),
     variants=tuple(keep(flag) for flag in messages.SPEC.ablations if flag.name != "outdated_leader_counts"),
 )
+LISTING = Listing()

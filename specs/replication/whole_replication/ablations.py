@@ -58,12 +58,14 @@ FOLLOWER_STATE_KEPT_ON_READD = ablation(
     "R16: a leader that stays leader in a new epoch keeps its followers' old offsets, though logs may have changed.",
     Expect("follower_prefix", 11, {}),
     Expect("leader_completeness", 14, {}),
+    finding="returning-leader",
 )
 FOLLOWER_STATE_KEPT_BY_RETURNING_LEADER = ablation(
     "follower_state_kept_by_returning_leader",
     "Apache Kafka 3.9 to 4.4, Partition.makeLeader: a broker that becomes leader again keeps the old offsets of its "
     "followers, because it has not noticed that another broker has led since.",
     Expect("leader_completeness", 19, LEADER_RETURNS),
+    finding="returning-leader",
 )
 FENCED_REPLICA_REJOINS_ISR = ablation(
     "fenced_replica_rejoins_isr",

@@ -20,6 +20,7 @@ LEADS_BEFORE_REGISTRATION = ablation(
     "Apache Kafka 4.4, BrokerServer.startup: a broker that has restarted takes up its role from the metadata log while "
     "the controller still counts on its last session.",
     Expect("log_matching", 10, ONE_LEADER | {"slow_restarts": 1, "max_records": 2, "max_fences": 0}),
+    finding="unregistered-leader",
 )
 
 # ----------------------------------------------------------------------------------------------------- the metadata log

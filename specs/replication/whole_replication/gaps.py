@@ -52,6 +52,7 @@ REMOVED_EPOCH_ENDS_AT_LOG_START = ablation(
     "Apache Kafka 4.4, LeaderEpochFileCache: a leader takes an epoch that it has removed to end at its log start, so "
     "it counts the fetch of a follower whose log diverges below that.",
     Expect("leader_completeness", 13, TWO_LEADERS | {"max_fences": 0, "max_partition_epoch": 3}),
+    finding="deleted-divergence",
 )
 
 # --------------------------------------------------------------------------------------------------------- every broker

@@ -41,6 +41,7 @@ KNOWN_METADATA_ENDS_REQUEST = ablation(
     "Apache Kafka 3.9 to 4.4, Partition.makeLeader: a leader reads an ISR change in the metadata log that it knows "
     "from a response. It then forgets the AlterPartition request that it has sent since, which is still valid.",
     Expect("leader_completeness", 13, ONE_LEADER | {"isr_responses": 1, "max_partition_epoch": 3}),
+    finding="forgotten-expansion",
 )
 
 # -------------------------------------------------------------------------------------------------------------- records

@@ -34,6 +34,7 @@ REMOVED_REPLICA_STAYS_IN_ELR = ablation(
     "Apache Kafka 4.4, PartitionChangeBuilder: a replica that a reassignment removes from a small ISR enters the ELR, "
     "although it deletes its log.",
     Expect("leader_completeness", 13, TWO_COPIES | {"max_fences": 0}),
+    finding="removed-replica",
 )
 
 # ------------------------------------------------------------------------------------------------------ a new partition

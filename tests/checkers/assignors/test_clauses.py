@@ -24,9 +24,8 @@ def test_no_proof_is_evidence_for_groups_that_it_excludes():
     assert SCOPES.keys() - proved == {"ASSIGN-1.mixed", "ASSIGN-2.mixed", "ASSIGN-4.others"}
 
 
-@pytest.mark.parametrize("is_quick", [True, False])
-def test_the_proofs_that_run_cover_each_assignor_of_a_clause_that_they_name(is_quick):
-    plans = [plan for name, plan in PLANS.items() if not (is_quick and proofs()[name].is_slow)]
+def test_the_proofs_cover_each_assignor_of_a_clause_that_they_name():
+    plans = PLANS.values()
     subjects = [SUBJECTS[name] for plan in plans for name in plan.subjects]
     for clause in {clause for plan in plans for clause in plan.clauses}:
         covered = {subject.assignor for subject in subjects if covers(subject, clause)}

@@ -45,8 +45,8 @@ def test_a_file_in_a_package_can_import_the_package(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("subject", "message"),
     [
-        ("nope", "unknown spec 'nope'; choose from replication, "),
-        ("os", "unknown spec 'os'; choose from replication, "),
+        ("nope", "unknown spec 'nope'; choose from administration, "),
+        ("os", "unknown spec 'os'; choose from administration, "),
         ("own.py", "own.py: name the spec in the file, as in path/to/own_spec.py:SPEC"),
         ("own.py:", "own.py:: name the spec in the file, as in path/to/own_spec.py:SPEC"),
         ("own.py:1", "own.py:1: name the spec in the file"),

@@ -8,8 +8,9 @@ import logproof
 from logproof import Expect, Int, Record, SearchOptions, Spec, ablation, action, bound
 from logproof.checkers.explore.selection import select
 from logproof.checkers.verify import larger_bounds
-from logproof.checkers.verify.further_searches import FURTHER_BOUNDS, NOT_ENABLED, Further, of_use
-from logproof.specs.catalogue import NAMES, find_spec
+from logproof.checkers.verify.further_searches import NOT_ENABLED, Further, of_use
+from logproof.specs.catalogue import NAMES, find_spec, listing_of
+from logproof.specs.followed import MAIN_SPECS
 from tests.command_line import logproof_json
 
 SAFETY = SearchOptions(liveness=False)
@@ -159,7 +160,7 @@ def test_together_the_searches_take_every_action(name):
 
 def test_verify_has_each_search_without_deep():
     commands = {check.command for check in larger_bounds.checks() if check.effort != "deep"}
-    for name, further in FURTHER_BOUNDS.items():
-        for bounds in further:
+    for name in MAIN_SPECS:
+        for bounds in listing_of(name).further:
             wanted = {*larger_bounds.larger_check(name, bounds).command.split()}
             assert any({*command.split()} == wanted for command in commands), (name, bounds)

@@ -283,6 +283,7 @@ PROOFS: Final = (
         "subscribes to its topic; the subscribers of a topic get equal numbers of its partitions, or one more; the "
         "result does not depend on the order of any list in the group.",
         (f"for `assign_range`, {groups.NO_RACKS}", f"for `assign_server_range`, {groups.KNOWN_TOPICS}"),
+        is_slow=True,
     ),
     proof_of(
         "range_any_racks",
@@ -297,6 +298,7 @@ PROOFS: Final = (
         "owner, which subscribes to its topic; if all members subscribe to the same topics, their loads differ by at "
         "most one; the result does not depend on the order of any list in the group.",
         (),
+        is_slow=True,
     ),
     proof_of(
         "sticky_any_group",
@@ -305,6 +307,7 @@ PROOFS: Final = (
         "`assign_cooperative_sticky` returns such an assignment without exactly the partitions that change owner. A "
         "partition's owner is its claimant of the newest generation.",
         (groups.EQUAL_SUBSCRIPTIONS, groups.NO_RACKS, claims.NO_TIES_SENTENCE, groups.CLAIMED_ONCE),
+        is_slow=True,
     ),
     proof_of(
         "sticky_any_racks",

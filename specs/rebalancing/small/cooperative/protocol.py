@@ -17,6 +17,7 @@ start the rejoin that follows a revocation; claims with a generation (KIP-792), 
 new; commits of expelled members, which are fenced (see `specs.offsets`).
 """
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import (
     Array,
     Bool,
@@ -278,3 +279,4 @@ SPEC = Spec(
     step_properties=(no_handover_while_owned,),
     reachable=(partition_is_withheld, rebalance_overtakes, expelled_member_lingers),
 )
+LISTING = Listing()

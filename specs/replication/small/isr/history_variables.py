@@ -13,6 +13,7 @@ Left out: as in `specs.replication`; consumers that read from followers.
 
 from dataclasses import replace
 
+from logproof.specs.catalogue.listing import Listing
 from logproof.specs.language import Array, Expect, Int, Maybe, Refinement, action
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.log import log_order
@@ -74,3 +75,4 @@ SPEC = replace(
     refines=(Refinement(log_order.SPEC, exposed_log, {"log_size": LOG_SIZE, "max_records": MAX_RECORDS}),),
     variants=tuple(redeclare(flag, EXPECTATIONS) for flag in replication.SPEC.ablations),
 )
+LISTING = Listing(is_slow=True)

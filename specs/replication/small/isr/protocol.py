@@ -24,6 +24,7 @@ protocol).
 """
 
 from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.catalogue.listing import Listing, Search
 from logproof.specs.language import NONE, Expect, Spec, Variant, action, contains, insert, remove
 from logproof.specs.replication.replica_log import append
 from logproof.specs.replication.small.isr import ablations, properties, state
@@ -282,3 +283,4 @@ SPEC = Spec(
     columns="replicas",
     view=logs_view,
 )
+LISTING = Listing(larger=(Search("deep", {"log_size": 3, "max_records": 3, "max_leader_epoch": 3}),))
