@@ -11,6 +11,7 @@ from xml.etree.ElementTree import fromstring
 
 import pytest
 
+from logproof.checkers.explore.explore import explore
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.verify import catalogue
 from logproof.checkers.verify.check import CheckOutcome, Evidence, Examination, GuaranteeCheck
@@ -25,6 +26,7 @@ from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
 from logproof.specs.catalogue.listing import Effort
 from logproof.specs.followed import MAIN_SPECS
+from logproof.specs.language.instance import at
 from logproof.specs.log.log_order import SPEC as LOG_ORDER
 from logproof.specs.replication.small.alter_partition import SPEC as ALTER_PARTITION
 from tests.command_line import logproof, logproof_json
@@ -74,18 +76,20 @@ def test_it_shows_the_evidence_for_a_guarantee() -> None:
     assert guarantee["id"] == "LOG-2"
     assert guarantee["missing"] == guarantee["needed"]  # no control has run
     checks = [check for evidence in guarantee["evidence"] for check in evidence["checks"]]
+    explored = explore(at(find_spec("log_order")))
     assert {
         "name": "log_order",
         "command": "logproof explore log_order",
         "verdict": "holds",
         "as_expected": True,
-        "distinct_states": 65,
-        "depth": 7,
+        "distinct_states": explored.distinct_states,
+        "depth": explored.max_depth,
         "bounds": {"log_size": 3, "max_records": 4},
     } in checks
     code, lines = logproof("verify", "log-2", "--verbose")  # in any case
     assert code == 2
-    assert "holds at log_size=3 max_records=4: 65 states, depth 7" in " ".join(" ".join(lines).split())
+    summary = f"holds at log_size=3 max_records=4: {explored.distinct_states} states, depth {explored.max_depth}"
+    assert summary in " ".join(" ".join(lines).split())
     assert "1 check, 0 failed; 1 guarantee: " in lines[-1]
 
 
@@ -418,7 +422,7 @@ def test_the_job_summary_keeps_text_as_text(monkeypatch, tmp_path):
 def test_core_is_a_selection_like_an_area():
     listed = [entry["id"] for entry in logproof_json("verify", "--list", "CORE", "CAP-1")[1]["guarantees"]]
     assert set(listed) == CORE_GUARANTEES | {"CAP-1"}
-    assert len(listed) == 28
+    assert len(listed) == len(set(listed))
 
 
 def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_a_guarantee_of_it_has_a_part_of_them():

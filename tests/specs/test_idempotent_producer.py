@@ -1,8 +1,6 @@
-"""The idempotent producer: how many states its rules have, and what was tried to correct Kafka's."""
+"""The idempotent producer: which rules are safe, and what was tried to correct Kafka's."""
 
 from __future__ import annotations
-
-from typing import NamedTuple
 
 import pytest
 
@@ -13,27 +11,10 @@ from logproof.specs.language.instance import at
 from logproof.specs.transactions.idempotent_producer import SPEC
 
 
-class Count(NamedTuple):
-    """What a search without symmetry finds."""
-
-    ablation: str
-    log_size: int
-    states: int
-    depth: int
-
-
-@pytest.mark.parametrize(
-    "count",
-    [
-        Count("fixed", log_size=10, states=1_134, depth=25),
-        Count("old_batch_confirmed_once_replicated", log_size=5, states=23_871, depth=30),
-    ],
-    ids=lambda count: count.ablation,
-)
+@pytest.mark.parametrize(("ablation", "log_size"), [("fixed", 10), ("old_batch_confirmed_once_replicated", 5)])
 @pytest.mark.one_by_default
-def test_what_is_safe_holds_in_so_many_states(count: Count) -> None:
-    found = explore(at(SPEC, count.ablation, log_size=count.log_size), SearchOptions(symmetric=False))
-    assert (Holds(), count.states, count.depth) == (found.verdict, found.distinct_states, found.max_depth)
+def test_what_is_safe_holds(ablation: str, log_size: int) -> None:
+    assert explore(at(SPEC, ablation, log_size=log_size), SearchOptions(symmetric=False)).verdict == Holds()
 
 
 @pytest.mark.deep

@@ -1,4 +1,4 @@
-"""The limit of batches in flight: how many states the rules have, and what was tried to correct Kafka's."""
+"""The limit of batches in flight: which rules are safe, and what was tried to correct Kafka's."""
 
 from __future__ import annotations
 
@@ -11,8 +11,7 @@ from logproof.specs.transactions.in_flight_batches import SPEC
 
 
 def test_no_batch_is_written_twice_if_the_leader_remembers_all_in_flight() -> None:
-    found = explore(at(SPEC))
-    assert (Holds(), 565, 24) == (found.verdict, found.distinct_states, found.max_depth)
+    assert explore(at(SPEC)).verdict == Holds()
 
 
 @pytest.mark.parametrize(

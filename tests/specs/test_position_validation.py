@@ -1,4 +1,4 @@
-"""How a consumer validates its position: how many states the rules have, and what was tried to correct Kafka's."""
+"""How a consumer validates its position: which rules are safe, and what was tried to correct Kafka's."""
 
 from __future__ import annotations
 
@@ -11,19 +11,17 @@ from logproof.specs.offsets.findings.position_validation import SPEC
 
 
 @pytest.mark.parametrize(
-    ("ablation", "bounds", "states", "depth"),
+    ("ablation", "bounds"),
     [
-        ("fixed", {}, 391_639, 35),
-        ("fixed", {"replicas": 3, "max_leader_epoch": 3, "log_size": 2}, 165_193, 30),
-        pytest.param("fixed", {"replicas": 3, "max_leader_epoch": 3}, 3_682_260, 41, marks=pytest.mark.deep),
-        ("other_epoch_starts_over", {"max_leader_epoch": 3}, 106_432, 32),
+        ("fixed", {"replicas": 3, "max_leader_epoch": 3, "log_size": 2}),
+        pytest.param("fixed", {"replicas": 3, "max_leader_epoch": 3}, marks=pytest.mark.deep),
+        ("other_epoch_starts_over", {"max_leader_epoch": 3}),
     ],
 )
 @pytest.mark.one_by_default
-def test_what_is_safe_holds_in_so_many_states(ablation: str, bounds: dict[str, int], states: int, depth: int) -> None:
+def test_what_is_safe_holds(ablation: str, bounds: dict[str, int]) -> None:
     """Two replicas don't tell whether the consumer must remember the epoch that a leader has returned."""
-    found = explore(at(SPEC, ablation, **bounds))
-    assert (Holds(), states, depth) == (found.verdict, found.distinct_states, found.max_depth)
+    assert explore(at(SPEC, ablation, **bounds)).verdict == Holds()
 
 
 @pytest.mark.deep

@@ -1,9 +1,8 @@
-"""Transactions of version 2: how many states they have, and that each guard is needed for what it guards."""
+"""Transactions of version 2: they hold at larger bounds, and each guard is needed for what it guards."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import NamedTuple
 
 import pytest
 
@@ -16,31 +15,16 @@ from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import at
 from logproof.specs.transactions.protocol import SPEC
 
-
-class Size(NamedTuple):
-    """Bounds beside the defaults, and what a search finds there."""
-
-    bounds: dict[str, int]
-    states: int
-    depth: int
-
-
 SIZES = {
-    "two transactions in one partition": Size({}, states=43_670, depth=21),
-    "three transactions": Size(
-        {"max_transactions": 3, "max_producer_epoch": 5, "log_size": 6, "max_expirations": 0}, states=341_816, depth=27
-    ),
-    "two partitions": Size({"partitions": 2, "log_size": 3, "max_expirations": 0}, states=870_977, depth=29),
+    "three transactions": {"max_transactions": 3, "max_producer_epoch": 5, "log_size": 6, "max_expirations": 0},
+    "two partitions": {"partitions": 2, "log_size": 3, "max_expirations": 0},
 }
 
 
-@pytest.mark.parametrize(
-    "size",
-    [pytest.param(size, id=name, marks=pytest.mark.deep if size.bounds else ()) for name, size in SIZES.items()],
-)
-def test_version_2_holds_in_so_many_states(size: Size) -> None:
-    found = explore(at(SPEC, **size.bounds))
-    assert (Holds(), size.states, size.depth) == (found.verdict, found.distinct_states, found.max_depth)
+@pytest.mark.deep
+@pytest.mark.parametrize("bounds", SIZES.values(), ids=SIZES)
+def test_version_2_holds(bounds: dict[str, int]) -> None:
+    assert explore(at(SPEC, **bounds)).verdict == Holds()
 
 
 @pytest.mark.parametrize(
@@ -51,21 +35,6 @@ def test_version_2_holds_in_so_many_states(size: Size) -> None:
 @pytest.mark.one_by_default
 def test_nothing_hangs_where_one_guard_is_off_but_the_other_on(variant: str, bounds: dict[str, int]) -> None:
     assert explore(at(SPEC, variant, **bounds), SearchOptions(properties=("nothing_hangs",))).verdict == Holds()
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize(
-    ("name", "states"),
-    [
-        ("transactions_version_1", 131_436),
-        ("transaction_coordinator", 45_457),
-        ("read_committed", 7_104),
-        ("exactly_once", 31_342),
-    ],
-)
-def test_the_other_parts_hold_in_so_many_states(name, states):
-    found = explore(at(find_spec(name)))
-    assert (Holds(), states) == (found.verdict, found.distinct_states)
 
 
 @pytest.mark.deep

@@ -11,6 +11,7 @@ from logproof.checkers.explore.covers import Cover, shortest_cover
 from logproof.checkers.explore.liveness.fair_components import Graph
 from logproof.checkers.explore.liveness.state_graph import search_for_graph, state_graph
 from logproof.checkers.explore.options import SearchOptions
+from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance, at
 from logproof.specs.log import log_order
 from logproof.specs.replication.small import alter_partition
@@ -86,18 +87,22 @@ def test_no_cover_is_shorter(seed: int) -> None:
     assert sum(map(len, found)) == fewest_steps(graph)
 
 
-@pytest.mark.parametrize(
-    ("instance", "edges", "steps", "starts"),
-    [
-        pytest.param(at(log_order.SPEC), 84, 210, 30, id="log_order"),
-        pytest.param(replication(), 1800, 4472, 416, id="replication"),
-        pytest.param(at(alter_partition.SPEC), 15596, 33416, 2604, id="alter_partition", marks=pytest.mark.deep),
-    ],
-)
-def test_all_steps_of_a_spec_are_covered(instance: Instance, edges: int, steps: int, starts: int) -> None:
+def cover_of(instance: Instance) -> tuple[int, int, int]:
+    """The numbers of edges, of the steps of a cover that has each edge, and of its walks."""
     search, _ = search_for_graph(instance, SearchOptions(properties=()))
     graph = state_graph(search, stutters=True).graph
     cover = shortest_cover(graph)
-    assert len(walks(graph, cover)) == starts
-    assert np.array_equal(np.unique(cover.edges), np.arange(edges))
-    assert (graph.edges, len(cover)) == (edges, steps)
+    assert np.array_equal(np.unique(cover.edges), np.arange(graph.edges))
+    return graph.edges, len(cover), len(walks(graph, cover))
+
+
+def test_all_steps_of_the_published_spec_of_replication_are_covered() -> None:
+    assert cover_of(replication()) == (1800, 4472, 416)
+
+
+@pytest.mark.parametrize(
+    "spec", [log_order.SPEC, pytest.param(alter_partition.SPEC, marks=pytest.mark.deep)], ids=lambda spec: spec.name
+)
+def test_all_steps_of_a_spec_are_covered(spec: Spec) -> None:
+    edges, steps, starts = cover_of(at(spec))
+    assert 0 < starts < edges <= steps

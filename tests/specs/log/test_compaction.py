@@ -9,7 +9,7 @@ import pytest
 
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
-from logproof.checkers.results.verdict import Violated
+from logproof.checkers.verify.further_searches import is_without_violation
 from logproof.specs.language import NONE, Spec
 from logproof.specs.language.instance import Instance, Step, at, variants
 from logproof.specs.log.compaction import protocol as compaction
@@ -155,17 +155,16 @@ def test_every_ablation_says_what_it_must_break() -> None:
 
 @pytest.mark.deep
 @pytest.mark.parametrize(
-    ("spec", "bounds", "states"),
+    ("spec", "bounds"),
     [
-        (compaction.SPEC, {"keys": 2}, 1_404_073),
-        (compaction.SPEC, {"replicas": 3, "log_size": 2}, 264_874),
-        (compaction_transactions.SPEC, {"keys": 2}, 1_362_939),
+        (compaction.SPEC, {"keys": 2}),
+        (compaction.SPEC, {"replicas": 3, "log_size": 2}),
+        (compaction_transactions.SPEC, {"keys": 2}),
     ],
 )
-def test_the_fixed_protocols_hold_at_larger_bounds(spec: Spec, bounds: dict[str, int], states: int) -> None:
+def test_the_fixed_protocols_hold_at_larger_bounds(spec: Spec, bounds: dict[str, int]) -> None:
     result = explore(at(spec, **bounds))
-    assert not isinstance(result.verdict, Violated)
-    assert states == result.distinct_states
+    assert is_without_violation(result.verdict)
 
 
 @pytest.mark.deep

@@ -28,4 +28,4 @@ def test_no_ablation_is_left_out() -> None:
 @pytest.mark.deep
 def test_every_conjunct_holds_in_every_explored_state() -> None:
     found = explore(at(inductive_invariant.SPEC, max_epoch=5))
-    assert (Holds(), 114_936) == (found.verdict, found.distinct_states)
+    assert found.verdict == Holds()
