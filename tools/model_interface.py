@@ -47,7 +47,7 @@ def problem_of(component: TypeInfo, name: str, path: str, *, is_assigned: bool) 
         return f"{owner.name}.{name} is assigned outside the model; call an operation"
     if not kinds:
         return f"{owner.name}.{name} is not declared; read it from state(), or name it in @interface"
-    if "operations" in kinds and JUDGES.search(path):
+    if kinds & {"operations", "setup"} and JUDGES.search(path):
         return f"{owner.name}.{name} is an operation, which no judge may call"
     return None
 

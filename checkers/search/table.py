@@ -48,6 +48,8 @@ class Entry:
     """Whether it runs a whole system. Such a run takes far longer than that of a component."""
     has_crowded_seeds: bool = False
     """Whether its runs draw a `Scale`, so that a few seeds take far longer than the others."""
+    drives: frozenset[str] = frozenset()
+    """The files of its component, such as `model/log/partition_log.py`. One of a whole system names none."""
 
     def __post_init__(self) -> None:
         if self.control not in self.bugs:

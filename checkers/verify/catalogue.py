@@ -17,6 +17,7 @@ from logproof.checkers.verify import (
     larger_bounds,
     mathematics,
     model_checking,
+    operations,
     partitioning,
     proofs,
     scenes,
@@ -47,6 +48,7 @@ def engine_checks() -> Iterator[GuaranteeCheck]:
     yield from of_engine(fuzzing, *REFERENCE)
     yield from of_engine(scenes, *REFERENCE)
     yield from of_engine(bug_search, *REFERENCE)
+    yield from of_engine(operations, *REFERENCE)
     yield from of_engine(storage)
     yield from kafka_files.checks()
     yield from schedules.checks()

@@ -12,8 +12,7 @@ from logproof.checkers.environment.scale import is_crowded_seed
 from logproof.checkers.reference.bugs import SavedBugRun, all_bugs, further_runs
 from logproof.checkers.reference.cluster.fuzzers import fault_table
 from logproof.checkers.reference.cluster.fuzzers.aimed_faults import seed_aimed_at
-from logproof.checkers.reference.driven_code import guarantees_resting_on
-from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
+from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, guarantees_resting_on, is_of_cluster
 from logproof.checkers.reference.goal_areas import guarantees_at_stake
 from logproof.checkers.reference.spec_controls import controls_of, find_refusal
 from logproof.checkers.results.conventions import collect_changed_conventions

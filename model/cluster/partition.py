@@ -115,7 +115,8 @@ class ReplicationState(Struct, frozen=True):
 @interface(
     parts="id settings observer replicas",
     queries="leader_in in_epoch history fetch_of request_of pending_request registration_of",
-    operations="produce append delete_records take_refusal join_steps",
+    operations="produce append delete_records take_refusal",
+    setup="join_steps",
 )
 class Partition:
     """The replicas of a partition, and what is under way between them."""

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Final
 
 DECLARED: Final[dict[type, frozenset[str]]] = {}
+OPERATIONS: Final[dict[type, tuple[str, ...]]] = {}
 ENVELOPES: Final[set[type]] = set()
 
 
@@ -15,22 +16,27 @@ class MissingOperation(TypeError):
     """A component declares a method that it does not have."""
 
 
-def interface[Class: type](*, parts: str = "", queries: str = "", operations: str = "") -> Callable[[Class], Class]:
+def interface[Class: type](
+    *, parts: str = "", queries: str = "", operations: str = "", setup: str = ""
+) -> Callable[[Class], Class]:
     """Declare what a component offers besides `state()`. Each argument is a list of names with spaces between them.
 
     `parts` are its identity, its settings, its observer, and the components that it consists of.
     `queries` are methods that change nothing, for what depends on an argument or is too large for `state()`.
-    `operations` are the methods with which the simulator and the fuzzers drive it. No judge calls them.
+    `operations` are the methods with which the simulator and the fuzzers drive it. No judge calls them. Each is a
+    goal of the runs, so some fuzzer must call it.
+    `setup` has the methods that only prepare it for one special check. No judge calls them, and they are no goals.
     """
 
     def declare(component: Class) -> Class:
-        for name in f"{queries} {operations}".split():
+        for name in f"{queries} {operations} {setup}".split():
             if not hasattr(component, name):
                 raise MissingOperation(
                     f"{component.__module__}.{component.__name__} has no method {name}, which its @interface declares; "
                     "keep the method, or rename it there and in the checkers too"
                 )
-        DECLARED[component] = frozenset(f"{parts} {queries} {operations}".split())
+        DECLARED[component] = frozenset(f"{parts} {queries} {operations} {setup}".split())
+        OPERATIONS[component] = tuple(operations.split())
         return component
 
     return declare

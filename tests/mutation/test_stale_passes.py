@@ -14,7 +14,7 @@ from random import Random  # noqa: TID251 - it has a seed
 import pytest
 
 from logproof.checkers.host.cache_key import source_tree
-from logproof.checkers.reference.driven_code import FUZZERS_BY_FILE
+from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.verify.edits.runs import Failure, Task, run_in_new_process
 from logproof.checkers.verify.fuzzing import seeds_of
 from logproof.checkers.verify.results.kept_results import KeptResults
@@ -28,6 +28,10 @@ OUTSIDE = "constant", "default", "decorator", "class body", "new method", "remov
 RUN_ONCE = "cached function", "run at import"
 SAMPLES = (("body",), 57, 1), (RUN_ONCE, 9, 1), (OUTSIDE, 29, 1), (("decorator", "removed method"), 8, 2)
 """The kinds, how many mutants of them must be caught, and the seed. Few constants and defaults do harm."""
+DRIVEN_FILES = {
+    file.removeprefix("model/"): sorted(name for name, fuzzer in FUZZERS.items() if file in fuzzer.drives)
+    for file in sorted({file for fuzzer in FUZZERS.values() for file in fuzzer.drives})
+}
 FURTHER_FILES = {
     "cluster/replicated_log.py": ("group-offsets",),
     "events.py": ("brokers",),
@@ -56,7 +60,7 @@ def checks():
 
 
 def checks_for(file, checks):
-    fuzzers = (FUZZERS_BY_FILE | FURTHER_FILES)[file]
+    fuzzers = (DRIVEN_FILES | FURTHER_FILES)[file]
     return [checks[f"fuzz-{name}-0"] for name in fuzzers if f"fuzz-{name}-0" in checks][:2]
 
 
@@ -80,7 +84,7 @@ def results_for(file, source, folder):
 
 def try_mutants(kinds, catches, seed, checks, folder):
     """Draw mutants of some kinds in turn, until the checks have caught enough. Returns how many of each kind."""
-    edits = edits_by_kind(file for file in FUZZERS_BY_FILE | FURTHER_FILES if checks_for(file, checks))
+    edits = edits_by_kind(file for file in DRIVEN_FILES | FURTHER_FILES if checks_for(file, checks))
     unchanged = KeptResults(results_folder())
     random = Random(seed)  # noqa: S311
     caught = Counter()

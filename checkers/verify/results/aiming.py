@@ -6,7 +6,6 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.reference.bugs import all_bugs, further_runs
-from logproof.checkers.reference.driven_code import driven_files
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.verify.check import GuaranteeCheck
 from logproof.checkers.verify.fuzzing import check_of_extra_seeds, check_without_bug, seeds_of
@@ -29,7 +28,7 @@ def component_of(check: GuaranteeCheck) -> str | None:
 
 
 def drives_edit(fuzzer: str | None, changes: ModelChanges) -> bool:
-    return fuzzer is not None and not driven_files(fuzzer).isdisjoint(changes.edited_files)
+    return fuzzer is not None and not FUZZERS[fuzzer].drives.isdisjoint(changes.edited_files)
 
 
 def mark_urgent(checks: Sequence[GuaranteeCheck], changes: ModelChanges) -> list[GuaranteeCheck]:
