@@ -10,6 +10,8 @@ from logproof.model.quorum.log import QuorumLog
 from logproof.model.quorum.messages import Entry
 from logproof.model.quorum.quorum import Quorum
 
+__all__ = ["age_quorum", "fill_quorum", "raise_leader_epochs", "skip_producer_ids", "start_logs_at"]
+
 
 def skip_producer_ids(cluster: Cluster, count: int) -> None:
     for broker in cluster.brokers:

@@ -43,6 +43,8 @@ from logproof.model.protocol import (
 from logproof.model.share.settings import ShareSettings
 from logproof.model.transactions.settings import TransactionSettings
 
+__all__ = ["MEMBER_REQUESTS", "OUTSIDE", "Deployment", "System"]
+
 MEMBER_IDS: Final = 1 << 40
 """Member ids are below this. Each of the n consumers of a group has every n-th id for itself."""
 OUTSIDE: Final = 1 << 30

@@ -14,6 +14,11 @@ from msgspec import Struct, structs
 from logproof.model.declarations.interface import interface
 from logproof.model.protocol import NO_EPOCH, NO_LEADER, Leader, PartitionId, Replicas, Topic
 
+__all__ = [
+    "Assignment", "BrokerChange", "ConfigChange", "Metadata", "PartitionChange", "PartitionRecord", "PartitionState",
+    "Record", "Records", "RemoveTopic",
+]  # fmt: skip
+
 
 class PartitionState(Struct, frozen=True):
     """A partition from one partition epoch on. At epoch 0, it has had no leader yet."""

@@ -73,6 +73,7 @@ def runs_for(missed: set[str]) -> Iterator[tuple[str, int]]:
             if seed < fuzzer.seeds.default and any(one.partition(":")[0] in fuzzer.drives for one in missed):
                 yield name, seed
 
+    of_cluster = [(name, 0) for name, fuzzer in FUZZERS.items() if fuzzer.is_whole_system][:1]
     of_folder = [(name, 0) for folder in sorted(set(map(folder_of, missed))) for name in fuzzers_of(folder)]
     of_all = (
         (name, seed)
@@ -81,7 +82,8 @@ def runs_for(missed: set[str]) -> Iterator[tuple[str, int]]:
     )
     all_seeds = range(max(fuzzer.seeds.default for fuzzer in FUZZERS.values()))
     tried = set[tuple[str, int]]()
-    for run in chain(runs_of_drivers(range(SEEDS_OF_COMPONENTS)), of_folder, of_all, runs_of_drivers(all_seeds)):
+    likeliest = chain(runs_of_drivers(range(1)), of_cluster, runs_of_drivers(range(SEEDS_OF_COMPONENTS)))
+    for run in chain(likeliest, of_folder, of_all, runs_of_drivers(all_seeds)):
         if run not in tried:
             tried.add(run)
             yield run

@@ -7,6 +7,8 @@ Source: org.apache.kafka.common.utils.ExponentialBackoff; KIP-580 for the base 2
 
 from typing import Final
 
+__all__ = ["DRAWS", "backoff_ms"]
+
 DRAWS: Final = 1024
 """A draw is one of this many equally likely numbers, from 0 on."""
 JITTER_TENTHS: Final = 2

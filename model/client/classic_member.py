@@ -41,6 +41,8 @@ from logproof.model.protocol import (
     UserData,
 )
 
+__all__ = ["ClassicMember", "ClassicMemberState", "MemberState"]
+
 REFUSALS: Final = frozenset({Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION})
 """After these errors, the consumer has lost its partitions, and joins again."""
 

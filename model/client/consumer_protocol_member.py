@@ -37,6 +37,8 @@ from logproof.model.protocol import (
     Response,
 )
 
+__all__ = ["ConsumerProtocolMember", "ConsumerProtocolMemberState"]
+
 ALL_PARTITIONS: Final[PartitionSet] = -1
 """All partitions, however many there are."""
 FENCING_ERRORS = frozenset({Error.FENCED_MEMBER_EPOCH, Error.UNKNOWN_MEMBER_ID})

@@ -53,6 +53,11 @@ from logproof.model.protocol import (
     Response,
 )
 
+__all__ = [
+    "ConsumedRecord", "ConsumerSettings", "ConsumerSwitches", "FetchState", "Fetcher", "Position", "PositionObserver",
+    "PositionState", "Query", "ReadRequest", "Records",
+]  # fmt: skip
+
 Query = FetchPartition | EpochQuery | OffsetQuery
 ReadRequest = FetchRequest | OffsetForLeaderEpochRequest | ListOffsetsRequest
 OUTDATED_METADATA: Final = frozenset(

@@ -10,6 +10,8 @@ from msgspec import Struct
 from logproof.model.declarations.interface import interface
 from logproof.model.protocol import NO_HINT, Leader, MetadataResponse, PartitionId
 
+__all__ = ["ClientMetadata"]
+
 
 class MetadataState(Struct, frozen=True):
     """What judges see of the metadata of a client."""

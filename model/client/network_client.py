@@ -28,6 +28,8 @@ from logproof.model.protocol import (
     Response,
 )
 
+__all__ = ["IDS_PER_MS", "METADATA_BACKOFF_MAX_MS", "Exchange", "NetworkClient"]
+
 IDS_PER_MS: Final = 16
 """How many requests a client can send in a millisecond before it uses up correlation ids of the next one."""
 METADATA_BACKOFF_MS = 10

@@ -13,6 +13,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from itertools import accumulate
 
+__all__ = [
+    "Draw", "StickyBatches", "StickyBytes", "load_table", "murmur2", "next_partition", "partition_of", "to_positive",
+]  # fmt: skip
+
 Draw = Callable[[], int]
 
 SEED = 0x9747B28C

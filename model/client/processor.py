@@ -31,6 +31,8 @@ from logproof.model.events import Timer
 from logproof.model.protocol import OffsetCommitRequest, PartitionId, Response
 from logproof.model.transactions.settings import TransactionSettings
 
+__all__ = ["Attempt", "Processor", "Reader", "Supervisor", "usual_consumer_settings"]
+
 
 @dataclass(frozen=True, slots=True)
 class Attempt:

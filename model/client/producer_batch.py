@@ -17,6 +17,8 @@ from logproof.model.log.records.header import HEADER_BYTES, NO_PRODUCER_EPOCH, r
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_OFFSET, Error
 
+__all__ = ["BatchState", "Delivery", "ProducerBatch", "SendOutcome", "size_of"]
+
 RECORD_OVERHEAD: Final = 21
 """The most bytes that a record takes besides its key and its value."""
 NO_SEQUENCE: Final = -1

@@ -23,6 +23,8 @@ from logproof.model.protocol import (
 )
 from logproof.model.share.settings import ShareSettings
 
+__all__ = ["ShareConsumer", "Shared"]
+
 
 class Shared(NamedTuple):
     """An entry in the report of what the members of share groups have done or learned about records."""

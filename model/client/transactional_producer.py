@@ -47,6 +47,8 @@ from logproof.model.protocol import (
 )
 from logproof.model.transactions.settings import TransactionSettings
 
+__all__ = ["Phase", "Transaction", "TransactionalProducer", "usual_producer_settings"]
+
 RETRIED: Final = OUTDATED_METADATA | {
     Error.NONE,
     Error.CONCURRENT_TRANSACTIONS,

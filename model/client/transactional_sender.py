@@ -48,6 +48,8 @@ from logproof.model.protocol import (
 )
 from logproof.model.transactions.settings import TransactionSettings
 
+__all__ = ["usual_sender_settings"]
+
 FATAL: Final = frozenset({Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.INVALID_TXN_STATE})
 RENAMED: Final = {
     Error.INVALID_PRODUCER_EPOCH: Error.PRODUCER_FENCED,

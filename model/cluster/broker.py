@@ -53,6 +53,8 @@ from logproof.model.protocol import (
     TopicsResponse,
 )
 
+__all__ = ["FORWARDING_SESSIONS", "Broker"]
+
 FORWARDING_SESSIONS: Final = 2
 """A broker waits for the controller's response to a forwarded request for this many session timeouts."""
 

@@ -51,6 +51,8 @@ from logproof.model.protocol import (
 )
 from logproof.model.quorum.quorum import QUORUM_HANDLERS
 
+__all__ = ["SMALLEST_LOSS", "Cluster"]
+
 SMALLEST_LOSS: Final = 1
 """The `loss` of a broker that has stopped by itself. Any number means an unclean shutdown; see `Storage.restart`."""
 

@@ -45,6 +45,8 @@ from logproof.model.metadata import (
 )
 from logproof.model.protocol import NO_EPOCH, Error, PartitionId, Replicas, Topic
 
+__all__ = ["PARTITIONS_MAX", "TOPIC_NAME", "Controller", "candidates"]
+
 TOPIC_NAME: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._-]{1,249}")
 PARTITIONS_MAX: Final = 10_000
 """How many partitions a topic may have."""

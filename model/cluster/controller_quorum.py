@@ -28,6 +28,8 @@ from logproof.model.quorum.node import Node, Role
 from logproof.model.quorum.observer import Observer
 from logproof.model.quorum.quorum import QUORUM_HANDLERS, Quorum
 
+__all__ = ["ControllerQuorum"]
+
 LEADER: Final = Role.LEADER
 Commit = Callable[[Records, Event], None]
 """What the cluster does when records are committed. The event is what has caused them."""

@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from logproof.model.declarations import misses
 from logproof.model.declarations.bugs import bug
 
+__all__ = ["ControllerFault", "ControllerSwitches"]
+
 
 @dataclass(frozen=True, slots=True)
 class ControllerSwitches:

@@ -34,6 +34,8 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.segment import StoredBatch
 from logproof.model.protocol import NO_EPOCH
 
+__all__ = ["Log"]
+
 
 class Files(Struct, frozen=True):
     """A log on a disk, which is flushed whenever this many records were appended."""

@@ -15,6 +15,8 @@ from logproof.model.quorum.observer import Observer as QuorumObserver
 from logproof.model.share.share_partition import ShareObserver
 from logproof.model.transactions.observer import TransactionCoordinatorObserver
 
+__all__ = ["GroupObserver", "Observer", "TransactionObserver"]
+
 
 class GroupObserver(GroupCoordinatorObserver, MemberObserver):
     """The observer of a group: of all its coordinators and members."""

@@ -34,6 +34,8 @@ from logproof.model.log.validation import RecordCheck
 from logproof.model.metadata import PartitionState
 from logproof.model.protocol import ACKS_ALL, NO_EPOCH, Error, PartitionId, Topic
 
+__all__ = ["ALL", "FETCH_BATCHES_MAX", "Partition", "batch_of"]
+
 ALL: Final = 1 << 60
 """A count or a time that stands for no limit."""
 FETCH_BATCHES_MAX: Final = 20

@@ -15,6 +15,8 @@ from logproof.model.cluster.controller_switches import ControllerFault, Controll
 from logproof.model.metadata import Assignment, PartitionChange, PartitionState
 from logproof.model.protocol import PartitionId
 
+__all__ = ["Election"]
+
 
 class Election(Enum):
     """Whom the controller elects."""

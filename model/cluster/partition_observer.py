@@ -3,6 +3,8 @@
 from logproof.model.cluster.messages import AnyFetchResponse
 from logproof.model.declarations.hooks import Hooks
 
+__all__ = ["PartitionObserver"]
+
 
 class PartitionObserver(Hooks):
     """The observer of one partition. Each method is a step of `whole_replication`, and gets brokers' numbers."""

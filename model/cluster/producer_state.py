@@ -39,6 +39,8 @@ from logproof.model.log.records.batch import BatchHeader
 from logproof.model.log.records.control import EndTransaction
 from logproof.model.protocol import Error
 
+__all__ = ["NO_BUGS", "MemoryProducers", "ProducerStateSwitches"]
+
 
 @dataclass(frozen=True, slots=True)
 class ProducerStateSwitches:

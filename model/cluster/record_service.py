@@ -53,6 +53,8 @@ from logproof.model.protocol import (
     Response,
 )
 
+__all__ = ["RecordService"]
+
 
 class Parked(NamedTuple):
     """A request that waits: until when, for which replicas, and its response if the time is up."""

@@ -33,6 +33,8 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import PartitionState
 from logproof.model.protocol import NO_EPOCH, PartitionId
 
+__all__ = ["Replica", "ReplicaState"]
+
 
 @dataclass(slots=True)
 class FollowerState:

@@ -19,6 +19,8 @@ from dataclasses import dataclass
 
 from logproof.model.declarations.interface import interface
 
+__all__ = ["InvalidReplicationFactor", "Rounds", "StripedPlacer", "UsableBroker", "place_in_rounds", "place_over_racks"]
+
 DrawBelow = Callable[[int], int]
 
 

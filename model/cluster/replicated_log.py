@@ -23,6 +23,8 @@ from logproof.model.protocol import (
     Topic,
 )
 
+__all__ = ["partition_of_key"]
+
 
 @cache
 def index_of(key: str, partitions: int) -> int:

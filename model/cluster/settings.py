@@ -15,6 +15,8 @@ from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.model.share.settings import ShareSettings
 from logproof.model.transactions.settings import TransactionSettings
 
+__all__ = ["KAFKA", "DiskSettings", "Settings", "one_partition"]
+
 WITHIN_THE_LAG: Final = Limit(
     lambda one: one.replica_fetch_wait_max_ms and min(one.replica_fetch_wait_max_ms, one.replica_lag_time_max_ms),
     "at most {}, which is replica_lag_time_max_ms",

@@ -18,6 +18,8 @@ from logproof.model.log.partition_log import PartitionLog
 from logproof.model.metadata import PartitionState
 from logproof.model.protocol import PartitionId, Topic
 
+__all__ = ["WIPED", "DiskStorage", "MemoryStorage", "Storage"]
+
 WIPED: Final = 1 << 16
 """The loss of everything that a broker has stored."""
 

@@ -14,6 +14,8 @@ from dataclasses import dataclass
 from logproof.model.declarations import misses
 from logproof.model.declarations.bugs import bug
 
+__all__ = ["NO_BUGS", "ScenarioSwitches", "Switches"]
+
 
 @dataclass(frozen=True, slots=True)
 class Switches:

@@ -55,6 +55,8 @@ from logproof.model.transactions.coordinator import TransactionCoordinator
 from logproof.model.transactions.metadata import Rules
 from logproof.model.transactions.settings import TransactionSettings
 
+__all__ = ["TransactionService"]
+
 FATAL_ERRORS: Final = frozenset({Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.TRANSACTION_ABORTABLE})
 """The errors of a verification that a retry would not change."""
 Proceed = Callable[[Error, int], None]

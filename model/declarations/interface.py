@@ -1,4 +1,6 @@
-"""What the checkers may use of a component of the model. All else in its class can change freely.
+"""What the other parts of logproof may use of a component of the model. All else in its class can change freely.
+
+They may import only what a module names in `__all__`, and anything from the modules of messages, events and theory.
 
 Judges read `state()`: a frozen value whose class is declared beside the component. `tools/model_interface.py` makes
 mypy refuse each access that is not declared, and a test watches runs for those that have no types.

@@ -11,6 +11,8 @@ from logproof.model.declarations import misses
 from logproof.model.declarations.bugs import bug
 from logproof.model.protocol import OFFSETS_TOPIC
 
+__all__ = ["MemberSwitches", "Switches"]
+
 
 @dataclass(frozen=True, slots=True)
 class Switches:

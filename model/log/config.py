@@ -9,6 +9,10 @@ from enum import Enum
 
 from logproof.model.declarations.bugs import bug
 
+__all__ = [
+    "INDEX_BYTES_MIN", "NOT_NEGATIVE", "NO_BUGS", "RELATIVE_OFFSET_MAX", "CleanupPolicy", "LogConfig", "LogSwitches",
+]  # fmt: skip
+
 RELATIVE_OFFSET_MAX = 2**31 - 1
 INDEX_BYTES_MIN = 24
 HOUR_MS = 3_600_000

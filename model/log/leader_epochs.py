@@ -25,6 +25,8 @@ from logproof.model.log.disk.checkpoints import HEADER_LINES, CorruptCheckpoint,
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import join_path
 
+__all__ = ["LEADER_EPOCH_CHECKPOINT", "LeaderEpochs"]
+
 LEADER_EPOCH_CHECKPOINT = "leader-epoch-checkpoint"
 
 

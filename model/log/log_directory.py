@@ -13,6 +13,8 @@ from logproof.model.log.disk.file_names import BadFileName, TopicPartition, join
 from logproof.model.log.disk.staged_disk import StagedDisk
 from logproof.model.log.partition_log import PartitionLog
 
+__all__ = ["LogDirectory"]
+
 CLEAN_SHUTDOWN = ".kafka_cleanshutdown"
 CLEAN_SHUTDOWN_MARKER = b'{"version":0,"brokerEpoch":-1}'
 

@@ -14,6 +14,8 @@ from logproof.model.log.local_log import LocalLog
 from logproof.model.log.records.header import HEADER_BYTES
 from logproof.model.log.segment import CHUNK_BYTES
 
+__all__ = ["OffsetOutOfRange"]
+
 
 class OffsetOutOfRange(ValueError):
     """The log doesn't have this offset, or no longer has it."""

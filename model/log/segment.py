@@ -26,6 +26,8 @@ from logproof.model.log.indexes.transaction_index import TransactionIndex
 from logproof.model.log.records.batch import BatchHeader, CorruptBatch, peek_header, records
 from logproof.model.log.records.header import HEADER_BYTES, LENGTH_AT, LENGTH_END, NO_TIMESTAMP
 
+__all__ = ["Segment"]
+
 CHUNK_BYTES = 1 << 16
 FILE_BYTES_MAX = 2**31 - 1
 """The largest position that an offset index can store."""

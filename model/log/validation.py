@@ -20,6 +20,8 @@ from logproof.model.log.records.corruption import TruncatedBatch
 from logproof.model.log.records.header import NO_PRODUCER_ID
 from logproof.model.log.records.record import RECORD_BYTES_MIN
 
+__all__ = ["InvalidRecord", "StaleLeaderEpoch", "UnexpectedOffset", "check_records", "split_batches"]
+
 
 class InvalidRecord(ValueError):
     """The log doesn't accept this batch, although its bytes are well-formed."""

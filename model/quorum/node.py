@@ -21,6 +21,8 @@ from logproof.model.events import NEVER
 from logproof.model.quorum.log import QuorumLog, QuorumLogState
 from logproof.model.quorum.switches import NO_BUGS, Switches
 
+__all__ = ["Node", "NodeState", "Role", "Settings"]
+
 NOBODY: Final = frozenset[int]()
 
 

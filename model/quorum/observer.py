@@ -5,6 +5,8 @@ Each method is a step of `specs.quorum`. The protocol does not depend on observe
 
 from logproof.model.declarations.hooks import Hooks
 
+__all__ = ["Observer"]
+
 
 class Observer(Hooks):
     """An observer that ignores everything. Others override what they want to know."""

@@ -24,6 +24,8 @@ from logproof.model.quorum.messages import Ballot, Fetch, Snapshot
 from logproof.model.quorum.node import Node, Progress, Role, Settings
 from logproof.model.quorum.observer import Observer
 
+__all__ = ["Quorum"]
+
 NO_PROGRESS: Final = Progress()
 
 

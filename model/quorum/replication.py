@@ -23,6 +23,8 @@ from logproof.model.quorum.messages import (
 )
 from logproof.model.quorum.node import Node, Progress
 
+__all__ = ["apply"]
+
 # The primes of the rolling hash that is the state of the state machine.
 HASH_MULTIPLIER: Final = 1_000_003
 HASH_MODULUS: Final = (1 << 61) - 1

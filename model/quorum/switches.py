@@ -7,6 +7,8 @@ from dataclasses import dataclass
 
 from logproof.model.declarations.bugs import bug
 
+__all__ = ["Switches"]
+
 
 @dataclass(frozen=True, slots=True)
 class Switches:

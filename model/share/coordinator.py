@@ -31,6 +31,8 @@ from logproof.model.protocol import (
 )
 from logproof.model.share.settings import ShareSwitches
 
+__all__ = ["SNAPSHOTS", "ShareCoordinator", "Snapshot", "key_of"]
+
 
 class Snapshot(Struct, frozen=True):
     """The state of a group in a partition. All records before the start offset are done with."""

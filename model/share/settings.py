@@ -8,6 +8,8 @@ from logproof.model.declarations.settings import between, setting
 from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import SHARE_STATE_TOPIC, Topic
 
+__all__ = ["ShareSettings", "ShareSwitches"]
+
 
 @dataclass(frozen=True, slots=True)
 class ShareSwitches:

@@ -22,6 +22,8 @@ from logproof.model.protocol import (
     ShareGroupStateResponse,
 )
 
+__all__ = ["Lock", "ShareObserver", "SharePartition", "SharePartitionState"]
+
 
 class ShareObserver(Hooks):
     """Observes what the leader of a partition does for a share group, right after. The base class does nothing."""

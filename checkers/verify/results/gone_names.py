@@ -9,11 +9,13 @@ from typing import Final
 from msgspec import Struct
 
 MODEL: Final = "logproof.model."
-GONE: Final = "a name of the model is gone, so verify has stopped"
+GONE: Final = "a name of the model is gone, so logproof has stopped"
 
 
 def describe_gone_name(error: BaseException) -> str | None:
     """The problem of a check that has failed for such a name, with the line to change. None for any other error."""
+    if isinstance(error, ImportError):
+        return describe_gone_import(error)
     if not isinstance(error, AttributeError) or error.name is None:
         return None
     owner = error.obj if isinstance(error.obj, type | ModuleType) else type(error.obj)
@@ -23,6 +25,14 @@ def describe_gone_name(error: BaseException) -> str | None:
     frame = traceback.extract_tb(error.__traceback__)[-1]
     place = f"{frame.filename}, line {line_with(error.name, frame)}"
     return f"{GONE}: {owner.__name__} has no `{error.name}`; rename it also where it is used ({place})"
+
+
+def describe_gone_import(error: ImportError) -> str | None:
+    if error.name is None or not error.name.startswith(MODEL):
+        return None
+    missing = f"{error.name} has no `{error.name_from}`" if error.name_from else f"there is no module {error.name}"
+    frames = traceback.extract_tb((error.__cause__ or error).__traceback__) or traceback.extract_tb(error.__traceback__)
+    return f"{GONE}: {missing}; rename it also where it is imported ({frames[-1].filename}, line {frames[-1].lineno})"
 
 
 def is_field_of_other_message(value: object, name: str) -> bool:

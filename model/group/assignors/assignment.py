@@ -7,6 +7,8 @@ Left out: user data of custom assignors; topic names with characters beyond U+FF
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
+__all__ = ["Assignment", "AssignorFault", "Group", "Member", "Topic", "TopicPartition"]
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class TopicPartition:

@@ -8,6 +8,8 @@ from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Protocol
 from logproof.model.protocol import NO_GENERATION, ClaimingMember
 
+__all__ = ["Topics", "all_of", "assign", "run_assignor", "subscribed"]
+
 Topics = Mapping[str, Sequence[int]]
 """The partitions of each topic, by index."""
 

@@ -17,6 +17,8 @@ from logproof.model.group.assignors.sticky import assign_cooperative_sticky, ass
 from logproof.model.group.assignors.uniform import assign_uniform
 from logproof.model.group.settings import Protocol
 
+__all__ = ["CATALOGUE", "Assignor", "Entry", "assignors_of"]
+
 Assignor = Callable[[Group], Assignment]
 
 

@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterable, Sequence
 
 from logproof.model.group.assignors.assignment import Group, Member, TopicPartition
 
+__all__ = ["hash_order", "string_hash"]
+
 WORD = 0xFFFFFFFF
 LONG = 0xFFFFFFFFFFFFFFFF
 SMALLEST_TABLE = 16

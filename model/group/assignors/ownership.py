@@ -7,6 +7,8 @@ from dataclasses import dataclass, field, replace
 
 from logproof.model.group.assignors.assignment import Group, Member, TopicPartition
 
+__all__ = ["NO_GENERATION", "generation_of", "without_void_claims"]
+
 NO_GENERATION = -1
 """Kafka's generation of a member that doesn't know any."""
 

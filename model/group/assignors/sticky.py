@@ -19,6 +19,8 @@ from logproof.model.group.assignors.racks import Racks
 from logproof.model.group.assignors.sticky_constrained import ConstrainedAssignmentBuilder
 from logproof.model.group.assignors.sticky_general import GeneralAssignmentBuilder
 
+__all__ = ["assign_cooperative_sticky"]
+
 
 def assign_sticky(group: Group) -> Assignment:
     """The sticky assignor of consumers with the eager protocol."""

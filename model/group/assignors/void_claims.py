@@ -18,6 +18,8 @@ from logproof.model.group.assignors.sticky import without_partitions
 from logproof.model.group.assignors.sticky_constrained import ConstrainedAssignmentBuilder
 from logproof.model.group.assignors.sticky_general import GeneralAssignmentBuilder
 
+__all__ = ["assign_with_void_claims"]
+
 
 def assign_with_void_claims(group: Group, *, is_cooperative: bool) -> Assignment:
     """A sticky assignment as Kafka computes it. Raises AssignorFault where Kafka throws an exception."""

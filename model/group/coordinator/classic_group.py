@@ -35,6 +35,8 @@ from logproof.model.protocol import (
     TxnOffsetCommitRequest,
 )
 
+__all__ = ["ClassicGroup"]
+
 
 @interface(queries="fetch_error", operations="handle commit_error")
 class ClassicGroup(Generations):

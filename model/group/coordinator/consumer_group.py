@@ -52,6 +52,8 @@ from logproof.model.protocol import (
     RequestId,
 )
 
+__all__ = ["FIRST_EPOCH", "ConsumerGroup", "ConsumerGroupState", "ConsumerMemberState"]
+
 FIRST_EPOCH: Final = 1
 """The first member begins epoch 2, as in Kafka. Until then, the log has no epoch, and `epoch` is 0."""
 

@@ -67,6 +67,8 @@ from logproof.model.protocol import (
     TxnOffsetCommitRequest,
 )
 
+__all__ = ["Coordinator", "Group", "GroupState", "HostedGroup"]
+
 RETRY_MS: Final = 500
 """How long a coordinator waits before it retries a write that the log has refused."""
 IS_OF_CONSUMER_GROUP: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}

@@ -33,6 +33,8 @@ from logproof.model.protocol import (
     UserData,
 )
 
+__all__ = ["ClassicGroupState", "ClassicMemberState", "Generations", "Member", "MemberRequests", "State"]
+
 MemberRequests = Sequence[tuple[int, RequestId | None]]
 """Members that have sent a request, and these requests."""
 

@@ -12,6 +12,8 @@ from logproof.model.declarations.interface import interface
 from logproof.model.group.coordinator.records import Record
 from logproof.model.protocol import RequestId, Response
 
+__all__ = ["Outbox"]
+
 
 @interface(parts="records responses continuation", operations="clear")
 @dataclass(slots=True)

@@ -12,6 +12,8 @@ from dataclasses import dataclass, field
 from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet, partitions_of
 
+__all__ = ["Member"]
+
 
 @dataclass(slots=True)
 class Member:

@@ -12,6 +12,11 @@ from typing import Any, Final, NamedTuple
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.protocol import NO_EPOCH
 
+__all__ = [
+    "CONSUMER_GROUP_KINDS", "ClassicGroupMetadata", "ClassicMemberMetadata", "CommittedOffset", "CurrentAssignment",
+    "Key", "Kind", "MemberMetadata", "Record", "TargetMetadata",
+]  # fmt: skip
+
 
 class Kind(IntEnum):
     """The types of keys, with the numbers that they have in Apache Kafka."""

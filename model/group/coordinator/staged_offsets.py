@@ -14,6 +14,8 @@ from typing import NamedTuple
 from logproof.model.group.coordinator.records import Record
 from logproof.model.group.partitions import PartitionSet, set_of
 
+__all__ = ["StagingSwitches"]
+
 
 class Staged(NamedTuple):
     """A record of an offset, with its group and the end offset of its batch."""

@@ -33,6 +33,8 @@ from logproof.model.log.local_log import floor
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.segment import FILE_BYTES_MAX, Segment, StoredBatch
 
+__all__ = ["LogCleaner"]
+
 MAP_KEYS_MAX = 5_000_000
 """Roughly the capacity of Apache Kafka's buffer of 128 MiB, at 24 bytes per key."""
 

@@ -11,6 +11,10 @@ from logproof.model.declarations.interface import interface
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import TopicPartition, join_path, parent
 
+__all__ = [
+    "CLEANER", "LOG_START", "RECOVERY_POINT", "CorruptCheckpoint", "OffsetCheckpoint", "parse_lines", "parse_offsets",
+]  # fmt: skip
+
 RECOVERY_POINT = "recovery-point-offset-checkpoint"
 LOG_START = "log-start-offset-checkpoint"
 CLEANER = "cleaner-offset-checkpoint"

@@ -22,6 +22,8 @@ from typing import Protocol
 
 from logproof.model.declarations.interface import interface
 
+__all__ = ["Disk", "DiskError", "DiskFull", "FlushFailed", "ReadFailed", "split_entry", "split_path"]
+
 
 class DiskError(OSError):
     """The disk could not carry out an operation. After a failed write, the file may have any part of the data."""

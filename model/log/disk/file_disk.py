@@ -25,6 +25,8 @@ from typing import Protocol
 from logproof.model.declarations.interface import interface
 from logproof.model.log.disk.disk import DiskError, DiskFull, FlushFailed, ReadFailed, split_entry, split_path
 
+__all__ = ["FileDisk"]
+
 DISK_FULL_ERRNOS = {errno.ENOSPC, errno.EDQUOT}
 
 

@@ -12,6 +12,12 @@ from functools import lru_cache
 
 from logproof.model.log.disk.disk import Disk
 
+__all__ = [
+    "DELETED", "LOG", "OFFSET_INDEX", "OFFSET_MAX", "SEGMENT_KINDS", "SNAPSHOT", "SWAP", "TIME_INDEX",
+    "TRANSACTION_INDEX", "BadFileName", "LogFile", "TopicPartition", "join_path", "parse_file_name",
+    "parse_topic_partition",
+]  # fmt: skip
+
 LOG = ".log"
 OFFSET_INDEX = ".index"
 TIME_INDEX = ".timeindex"

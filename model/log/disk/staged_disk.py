@@ -16,6 +16,8 @@ from logproof.model.declarations.interface import interface
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import ancestors, base_name, parent
 
+__all__ = ["StagedDisk"]
+
 
 @dataclass(slots=True)
 class _Draft:

@@ -15,6 +15,8 @@ from logproof.model.log.config import RELATIVE_OFFSET_MAX
 from logproof.model.log.disk.checkpoints import replace_file
 from logproof.model.log.disk.disk import Disk
 
+__all__ = ["CorruptIndex"]
+
 
 class CorruptIndex(ValueError):
     """The index file is missing, or has contents that no log writes."""

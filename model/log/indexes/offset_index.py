@@ -19,6 +19,8 @@ from logproof.model.declarations.interface import interface
 from logproof.model.log.indexes.binary_search import find_last_at_most
 from logproof.model.log.indexes.index_file import CorruptIndex, IndexFile
 
+__all__ = ["OffsetIndex", "OffsetPosition"]
+
 ENTRY = struct.Struct(">ii")
 WARM_ENTRIES = 4
 """In a larger index, so many entries at the end are tried first, since most reads are near the end of the log."""

@@ -19,6 +19,8 @@ from logproof.model.log.indexes.binary_search import find_last_at_most
 from logproof.model.log.indexes.index_file import CorruptIndex, IndexFile
 from logproof.model.log.records.header import NO_TIMESTAMP
 
+__all__ = ["TimeIndex", "TimestampOffset"]
+
 ENTRY = struct.Struct(">qi")
 
 

@@ -17,6 +17,8 @@ from logproof.model.declarations.interface import interface
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.indexes.index_file import CorruptIndex
 
+__all__ = ["AbortedTransaction", "TransactionIndex"]
+
 VERSION = 0
 ENTRY = struct.Struct(">hqqqq")
 

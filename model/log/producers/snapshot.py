@@ -41,6 +41,8 @@ from logproof.model.log.records.batch import CorruptBatch
 from logproof.model.log.records.control import EndTransaction
 from logproof.model.log.segment import StoredBatch
 
+__all__ = ["CorruptSnapshot", "decode_snapshot", "encode_snapshot", "snapshot_offsets"]
+
 VERSION = 1
 PREFIX = struct.Struct(">hI")
 COUNT = struct.Struct(">i")

@@ -31,6 +31,11 @@ from logproof.model.log.records.control import ControlType, EndTransaction, deco
 from logproof.model.log.records.header import NO_PRODUCER_ID, NO_SEQUENCE, NO_TIMESTAMP
 from logproof.model.log.records.varint import INT32_MAX, Bytes
 
+__all__ = [
+    "BATCHES_KEPT", "CoordinatorFenced", "InvalidProducerEpoch", "InvalidTransactionState", "OutOfOrderSequence",
+    "ProducerRefused", "decode_end_of_transaction",
+]  # fmt: skip
+
 BATCHES_KEPT = 5
 NO_EPOCH = -1
 MARKERS_BEGIN_EPOCHS = 2

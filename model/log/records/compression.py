@@ -18,6 +18,8 @@ from enum import IntEnum
 import cramjam
 import numpy as np
 
+__all__ = ["Compression", "CompressionError", "compress", "decompress"]
+
 
 class Compression(IntEnum):
     """The codec of a batch. The value is its number in the attributes of the batch."""

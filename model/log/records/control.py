@@ -24,6 +24,11 @@ from logproof.model.log.records.corruption import CorruptBatch
 from logproof.model.log.records.record import Record
 from logproof.model.log.records.varint import decode_unsigned, encode_unsigned
 
+__all__ = [
+    "Control", "ControlType", "EndTransaction", "LeaderChange", "UnknownControl", "Voter", "decode_control",
+    "encode_control",
+]  # fmt: skip
+
 VERSION = 0
 KEY = struct.Struct(">hh")
 END_TRANSACTION = struct.Struct(">hi")

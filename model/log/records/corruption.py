@@ -1,5 +1,7 @@
 """Errors for bytes that should be a record batch: which field is wrong, what it is, and what it should be."""
 
+__all__ = ["CorruptBatch", "DamagedLog", "TruncatedBatch"]
+
 
 class CorruptBatch(ValueError):
     """The bytes are not a valid record batch: `field` at `position` is `found`, but should be `expected`.

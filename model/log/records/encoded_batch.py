@@ -4,6 +4,8 @@ from msgspec import Struct
 
 from logproof.model.log.records.batch import BatchHeader, read_header, set_offset_and_epoch
 
+__all__ = ["EncodedBatch"]
+
 
 class EncodedBatch(Struct, frozen=True, gc=False):
     """A record batch as bytes, which all replicas share, and its header, which nobody needs to parse again."""

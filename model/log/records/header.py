@@ -40,6 +40,12 @@ from logproof.model.log.records.compression import Compression
 from logproof.model.log.records.corruption import CorruptBatch, TruncatedBatch
 from logproof.model.log.records.varint import INT32_MAX, INT64_MAX, INT64_MIN, Bytes
 
+__all__ = [
+    "APPEND_TIME_BIT", "ATTRIBUTES_AT", "BATCH_LENGTH_MIN", "CHECKED", "COMPRESSION_MASK", "CONTROL_BIT",
+    "DELETE_HORIZON_BIT", "HEADER_BYTES", "LEADER_EPOCH_AT", "LENGTH_AT", "LENGTH_END", "MAGIC", "MAGIC_AT",
+    "NO_PRODUCER_ID", "NO_SEQUENCE", "NO_TIMESTAMP", "TRANSACTIONAL_BIT", "BatchHeader", "TimestampType", "peek_header",
+]  # fmt: skip
+
 MAGIC = 2
 INT16_MAX = (1 << 15) - 1
 HEADER_BYTES = 61

@@ -32,6 +32,8 @@ from logproof.model.log.records.varint import (
     encode_varlong,
 )
 
+__all__ = ["ITEMS_MAX", "RECORD_BYTES_MIN", "Record"]
+
 Header = tuple[str, bytes | None]
 """A header's key and value. Brokers accept any bytes as a key; bytes that are not UTF-8 are decoded as in PEP 383."""
 

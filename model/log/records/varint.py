@@ -11,6 +11,8 @@ Left out: nothing.
 
 from logproof.model.log.records.corruption import CorruptBatch
 
+__all__ = ["INT32_MAX", "decode_unsigned"]
+
 INT32_MIN = -(1 << 31)
 INT32_MAX = (1 << 31) - 1
 INT64_MIN = -(1 << 63)

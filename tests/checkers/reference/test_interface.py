@@ -26,7 +26,8 @@ from logproof.model.cluster.log import Log
 from logproof.model.declarations.hooks import Hooks
 from logproof.model.declarations.interface import DECLARED, ENVELOPES, MissingOperation, interface
 from logproof.model.protocol import KnowsItsArguments
-from tools.model_interface import CHECKERS
+from tests.tree import ROOT, files_of_the_tree
+from tools.model_interface import OPEN_MODULES, OUTSIDERS, imported_names
 
 STATES_CHECKED = 200
 IN_CI = "controllers", "disks", "group-member", "groups", "log-reads", "producer"
@@ -84,7 +85,7 @@ def watched(monkeypatch):
     """The undeclared uses. At the end, the first states of each class must be as they were."""
     found = set()
     states = {}
-    is_checker = cache(lambda path: bool(CHECKERS.search(path)) and "/tests/" not in path)
+    is_checker = cache(lambda path: bool(OUTSIDERS.search(path)) and "/tests/" not in path)
 
     def read(component, name):
         caller = sys._getframe(1)
@@ -135,6 +136,9 @@ def test_mypy_refuses_each_kind_of_undeclared_use(tmp_path):
     judge.parent.mkdir(parents=True)
     judge.write_text(
         "from logproof.model.cluster.log import Log\n"
+        "from logproof.model.group.coordinator.coordinator import RETRY_MS\n"
+        "from logproof.model.quorum import voters\n"
+        "WAIT_MS = max(RETRY_MS, voters.CAUGHT_UP_MS)\n"
         "def judge(log: Log) -> object:\n"
         "    log.files = None\n"
         "    log.truncate(log.state().end_offset)\n"
@@ -145,11 +149,27 @@ def test_mypy_refuses_each_kind_of_undeclared_use(tmp_path):
     assert [
         line.partition("error: ")[2].split(";")[0].removesuffix("  [undeclared]") for line in printed.splitlines()[:-1]
     ] == [
+        "logproof.model.group.coordinator.coordinator.RETRY_MS is not declared",
+        "logproof.model.quorum.voters.CAUGHT_UP_MS is not declared",
         "Log.files is assigned outside the model",
         "Log.truncate is an operation, which no judge may call",
         "Log.clear is not declared",
         "Log.ends is not declared",
     ]
+
+
+def test_each_import_from_the_model_is_declared():
+    """The plugin of mypy sees no file without a call, such as one that has only a table."""
+    modules = {one.name for one in pkgutil.walk_packages(logproof.model.__path__, "logproof.model.")}
+    paths = (path.relative_to(ROOT).as_posix() for path in files_of_the_tree() if path.suffix == ".py")
+    undeclared = [
+        f"{path}:{line}: {module}.{name}"
+        for path in paths
+        if OUTSIDERS.match(path)
+        for module, name, line in imported_names((ROOT / path).read_text(encoding="utf-8"), modules.__contains__)
+        if not OPEN_MODULES.fullmatch(module) and name not in getattr(import_module(module), "__all__", ())
+    ]
+    assert undeclared == []
 
 
 def test_a_declared_method_that_is_gone_is_named():

@@ -46,7 +46,7 @@ from logproof.model import protocol
 from logproof.model.declarations.settings import within_limits
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup, ConsumerGroupState
-from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group, GroupState
+from logproof.model.group.coordinator.coordinator import Coordinator, Group, GroupState
 from logproof.model.group.coordinator.generations import State
 from logproof.model.group.coordinator.log import decode_batch, encode_batch
 from logproof.model.group.coordinator.records import CONSUMER_GROUP_KINDS, Key, Kind
@@ -73,6 +73,8 @@ SESSIONS_BEGIN_ANEW = rule_of(
     supports="session.timeout.ms",
 )
 name_rules(globals())
+RETRY_WAIT_MS_MAX: Final = 1000
+"""A coordinator chooses when it retries a refused write, up to this time."""
 
 
 CONFIGURED_GROUP: Final = "g"
@@ -469,7 +471,9 @@ class GroupOffsetsDriver:
             if had_records and not after.is_unknown:
                 self.check_removal(after, is_settled=is_settled)
         wait_ms = self.coordinator.next_deadline() - self.now
-        wait_ms_max = longest_ms(max(RETRY_MS, self.settings.offsets_retention_check_interval_ms))
+        retry_ms = max((one.state().retry_ms for one in self.coordinator.groups.values()), default=0)
+        retry_wait_ms = min(retry_ms - self.now, RETRY_WAIT_MS_MAX)
+        wait_ms_max = longest_ms(max(retry_wait_ms, self.settings.offsets_retention_check_interval_ms))
         OLD_OFFSETS_GO.require(
             0 < wait_ms <= wait_ms_max, f"the coordinator looks at the time again after {wait_ms} ms"
         )

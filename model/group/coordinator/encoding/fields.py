@@ -15,6 +15,11 @@ from logproof.model.declarations.interface import interface
 from logproof.model.log.records.corruption import CorruptBatch
 from logproof.model.log.records.varint import decode_unsigned, encode_unsigned
 
+__all__ = [
+    "REQUIRED", "UNKNOWN_TAGS", "Array", "Bytes", "Format", "Integer", "Message", "OptionalStruct", "Struct", "Text",
+    "Type", "Uuid",
+]  # fmt: skip
+
 Message = dict[str, Any]
 UNKNOWN_TAGS: Final = "unknown tags"
 """Under this name, a message has the tagged fields that its definition does not know."""

@@ -21,6 +21,8 @@ from logproof.model.group.coordinator.records import (
 from logproof.model.group.partitions import PartitionSet, set_of
 from logproof.model.protocol import NO_EPOCH, NO_GENERATION
 
+__all__ = ["CONSUMER", "MEMBER_KINDS", "GroupLogReader", "number_of"]
+
 CONSUMER = "consumer"
 """The protocol type of groups whose members are consumers."""
 MEMBER_KINDS = {Kind.MEMBER, Kind.TARGET, Kind.CURRENT}

@@ -10,6 +10,8 @@ from uuid import UUID
 
 from logproof.model.group.partitions import PartitionSet, partitions_of
 
+__all__ = ["GroupNames", "id_text"]
+
 
 def id_text(topic_id: UUID) -> str:
     """A topic id as Apache Kafka prints it."""

@@ -8,8 +8,10 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.verify.check import CheckOutcome, Evidence
+from logproof.checkers.verify.results.gone_names import describe_gone_name
 from logproof.checkers.verify.results.kept_results import KeptResults, UsedCode
 from logproof.checkers.verify.results.runner import FollowUp, Resources, Result, groups_of, run_checks, task_of
+from logproof.cli.main import describe_error
 from logproof.cli.verify import report_at_interrupt
 from logproof.reports.evidence.causes import place_of
 from logproof.reports.evidence.text import describe_failures
@@ -140,3 +142,18 @@ def test_a_message_of_another_kind_stops_no_other_check():
 def test_an_interruption_counts_the_checks_that_follow_from_others():
     results = [Result(check(name, name, hold, "x"), hold("x")) for name in ("planned", "follows", "follows too")]
     assert "3 of 4 checks done" in report_at_interrupt(results, {"planned", "waits"}).json()["reason"]
+
+
+@pytest.mark.parametrize(
+    ("statement", "missing"),
+    [
+        ("from logproof.model.events import GONE", "logproof.model.events has no `GONE`"),
+        ("lazy from logproof.model.events import GONE\nGONE", "logproof.model.events has no `GONE`"),
+        ("import logproof.model.gone", "there is no module logproof.model.gone"),
+    ],
+)
+def test_an_import_of_a_name_that_the_model_has_lost_is_no_internal_error(statement, missing):
+    with pytest.raises(ImportError) as raised:
+        exec(compile(statement, "<fuzzer>", "exec"), {"__name__": "fuzzer"})  # noqa: S102 - the statements above
+    for message in describe_gone_name(raised.value), describe_error(raised.value):
+        assert f"{missing}; rename it also where it is imported (<fuzzer>, line" in message
