@@ -152,15 +152,18 @@ class Property:
         are_broken = [excuses(assumption, assumption in broken) for assumption in self.unless]
         return any(are_broken)
 
-    def fails_if(self, is_wrong: object, broken: Container[Named] = ()) -> bool:
-        """Count a case, and return whether that violates it. Call this only where the case could be wrong.
+    def fails_if(self, is_wrong: object, broken: Container[Named] = ()) -> Property | None:
+        """Count a case, and return this property if the case violates it. Call this only where it could be wrong.
+
+            if rule := LOGS_MATCH.fails_if(own_batches != other_batches):
+                return rule.violated("it has other batches")
 
         `broken` has the assumptions that the faults or the settings have broken for this case.
         """
         if self.unless and self.is_excused(broken):
-            return False
+            return None
         self.count()
-        return bool(is_wrong)
+        return self if is_wrong else None
 
     def require(self, holds: object, found: str) -> None:
         """Count a case. Raises PropertyViolated unless it holds; but see `passing_other_rules`."""

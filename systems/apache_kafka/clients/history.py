@@ -113,5 +113,7 @@ def check_as_history(events: Sequence[Event], logs: Mapping[str, Log]) -> Iterat
         rule = Property(clause, name.lower().replace("-", "_"), f"not this: {EXPLANATIONS[name]}", "clients")
         first_case = next(iter(result.anomalies.get(name, ())), {})
         yield Symptom(rule.violated(describe_anomaly(name, first_case)), len(events))
-    if result.verdict != "unknown" and NO_ANOMALY.fails_if(result.verdict == "violated" and not result.forbidden):
-        yield Symptom(NO_ANOMALY.violated("the history is not linearizable"), len(events))
+    if result.verdict != "unknown" and (
+        failed := NO_ANOMALY.fails_if(result.verdict == "violated" and not result.forbidden)
+    ):
+        yield Symptom(failed.violated("the history is not linearizable"), len(events))

@@ -24,7 +24,7 @@ RULE = Property("LOG-1.final", "example", "it holds", unless=(CLEAN_ELECTIONS,))
 )
 def test_only_a_declared_assumption_excuses_a_case_and_that_case_is_not_counted(broken, fails, cases, is_excused):
     with count_examined() as examined, collect_excuses() as excused:
-        assert RULE.fails_if(is_wrong=True, broken=broken) is fails
+        assert RULE.fails_if(is_wrong=True, broken=broken) is (RULE if fails else None)
     assert (examined[RULE], excused) == (cases, {"clean_elections": is_excused})
 
 

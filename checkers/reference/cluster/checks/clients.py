@@ -294,17 +294,19 @@ def find_misplaced(run: Run) -> Iterator[Violation]:
         partition: {record.value for record in log_tracker.records(partition)} for partition in log_tracker.topics
     }
     for ticket, (sent, partition) in acknowledged(run.deployment.seen).items():
-        if is_durable and ACKNOWLEDGED_RECORDS_ARE_COMMITTED.fails_if(
-            b"%d" % ticket not in values[partition], log_tracker.broken_in(partition)
+        if is_durable and (
+            rule := ACKNOWLEDGED_RECORDS_ARE_COMMITTED.fails_if(
+                b"%d" % ticket not in values[partition], log_tracker.broken_in(partition)
+            )
         ):
-            yield ACKNOWLEDGED_RECORDS_ARE_COMMITTED.violated(
+            yield rule.violated(
                 f"message {ticket} was acknowledged, and never committed", log_tracker.places[partition]
             )
         if sent.key is None or sent.chosen_index is not None or sent.topic in log_tracker.changed:
             continue
         home = homes.setdefault((sent.topic, sent.key), partition)
-        if EQUAL_KEYS_SHARE_A_PARTITION.fails_if(home != partition):
-            yield EQUAL_KEYS_SHARE_A_PARTITION.violated(
+        if rule := EQUAL_KEYS_SHARE_A_PARTITION.fails_if(home != partition):
+            yield rule.violated(
                 f"key {describe_key(sent.key)} is here and in {log_tracker.keys[home]}", log_tracker.places[partition]
             )
 

@@ -126,8 +126,8 @@ def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[in
     """What brokers and controllers still have to do. `missing` nodes and `stalled` partitions are left out."""
     cluster = run.cluster
     places = run.log_tracker.places
-    if A_CONTROLLER_IS_ACTIVE.fails_if(cluster.controllers.active(cluster.controllers.state().newest) is None):
-        return A_CONTROLLER_IS_ACTIVE.violated("there is no active controller")
+    if rule := A_CONTROLLER_IS_ACTIVE.fails_if(cluster.controllers.active(cluster.controllers.state().newest) is None):
+        return rule.violated("there is no active controller")
     partitions = [
         cluster.partitions[number]
         for number in cluster.metadata.state().partitions
@@ -138,8 +138,8 @@ def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[in
     ]
     for partition in partitions:
         newest = partition.state().newest
-        if PARTITIONS_HAVE_LEADERS.fails_if(newest.leader is None or newest.leader in missing):
-            return PARTITIONS_HAVE_LEADERS.violated("there is no leader", places[partition.id])
+        if rule := PARTITIONS_HAVE_LEADERS.fails_if(newest.leader is None or newest.leader in missing):
+            return rule.violated("there is no leader", places[partition.id])
     states = (partition.state().newest for partition in partitions)
     is_blocked = bool(stalled) or any(len(state.isr) < state.min_isr for state in states)
     is_retrying = is_blocked and run.system.cluster.transactions is not None
@@ -162,19 +162,19 @@ def pending_in(
     assert state.leader is not None
     replicas = [partition.replicas[number] for number in sorted(state.replicas) if number not in missing]
     log = partition.replicas[state.leader].log
-    if ISR_GROWS_BACK.fails_if(len(state.isr) != len(replicas)):
-        return ISR_GROWS_BACK.violated(f"the ISR stays {sorted(state.isr)}", place)
+    if rule := ISR_GROWS_BACK.fails_if(len(state.isr) != len(replicas)):
+        return rule.violated(f"the ISR stays {sorted(state.isr)}", place)
     has_moved = any(earlier.adding or earlier.removing for earlier in partition.history())
-    if has_moved and not missing and REASSIGNMENTS_COMPLETE.fails_if(state.adding or state.removing):
-        return REASSIGNMENTS_COMPLETE.violated(f"it stays on the brokers {list(state.replicas)}", place)
+    if has_moved and not missing and (rule := REASSIGNMENTS_COMPLETE.fails_if(state.adding or state.removing)):
+        return rule.violated(f"it stays on the brokers {list(state.replicas)}", place)
     if state.topic.name in endless:
         return None
     for replica in replicas:
         end_offset = log.state().end_offset
         has_same_end = replica.log.state().end_offset == end_offset
         is_same_log = has_same_end and (state.topic.removes_records or has_same_batches(replica.log, log))
-        if REPLICAS_CATCH_UP.fails_if(not is_same_log):
-            return REPLICAS_CATCH_UP.violated(f"the log of broker {replica.number} differs from the leader's", place)
+        if rule := REPLICAS_CATCH_UP.fails_if(not is_same_log):
+            return rule.violated(f"the log of broker {replica.number} differs from the leader's", place)
         high_watermark = replica.state().high_watermark
         if high_watermark != end_offset and len(state.isr) >= state.min_isr:
             return REPLICAS_CATCH_UP.violated(
@@ -234,18 +234,16 @@ def clients_pending(run: Run, stalled: Collection[int] = ()) -> Violation | None
             return violation
     for sender in system.senders:
         pending = sender.state().pending
-        if SENDS_HAVE_AN_OUTCOME.fails_if(pending, broken_by(stalled)):
-            return SENDS_HAVE_AN_OUTCOME.violated(
-                f"it waits for {pending} records", Place(member=run.name_of(sender.number))
-            )
+        if rule := SENDS_HAVE_AN_OUTCOME.fails_if(pending, broken_by(stalled)):
+            return rule.violated(f"it waits for {pending} records", Place(member=run.name_of(sender.number)))
     readers = [consumer for consumer in system.consumers if consumer.member is None]
     for consumer in readers:
         for number in partitions_of(all_of(subscribed(run.cluster.metadata.state().topics, consumer.settings.topics))):
             if CONSUMERS_REACH_THE_LOG_END.is_excused(broken_by(number in stalled)):
                 continue
-            if CONSUMERS_REACH_THE_LOG_END.fails_if(not has_read_all(run.cluster.partitions[number], consumer)):
+            if rule := CONSUMERS_REACH_THE_LOG_END.fails_if(not has_read_all(run.cluster.partitions[number], consumer)):
                 place = replace(run.log_tracker.places[number], member=run.name_of(consumer.number))
-                return CONSUMERS_REACH_THE_LOG_END.violated("it does not reach the end", place)
+                return rule.violated("it does not reach the end", place)
     return None
 
 
@@ -300,12 +298,10 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     subscription = all_of(subscribed(cluster.metadata.state().topics, topics))
     wanted = list(partitions_of(subscription))
     for partition in wanted:
-        if PARTITIONS_HAVE_OWNERS.fails_if(partition not in owners):
-            return PARTITIONS_HAVE_OWNERS.violated(
-                "it has no owner", replace(run.log_tracker.places[partition], group=name)
-            )
-    if GROUPS_HAVE_COORDINATORS.fails_if(cluster.active_coordinator(name) is None):
-        return GROUPS_HAVE_COORDINATORS.violated("it has no coordinator", Place(group=name))
+        if rule := PARTITIONS_HAVE_OWNERS.fails_if(partition not in owners):
+            return rule.violated("it has no owner", replace(run.log_tracker.places[partition], group=name))
+    if rule := GROUPS_HAVE_COORDINATORS.fails_if(cluster.active_coordinator(name) is None):
+        return rule.violated("it has no coordinator", Place(group=name))
     available = [partition for partition in wanted if not GROUPS_CATCH_UP.is_excused(broken_by(partition in stalled))]
     for partition in available:
         reached = owners[partition].state().processed.get(partition)
@@ -317,10 +313,8 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     for partition in to_commit:
         owner = owners[partition]
         state = owner.state()
-        if COMMITS_KEEP_UP.fails_if(state.committed.get(partition, -1) < state.processed[partition].offset):
-            return COMMITS_KEEP_UP.violated(
-                "not all are committed", replace(run.log_tracker.places[partition], group=name)
-            )
+        if rule := COMMITS_KEEP_UP.fails_if(state.committed.get(partition, -1) < state.processed[partition].offset):
+            return rule.violated("not all are committed", replace(run.log_tracker.places[partition], group=name))
     return None
 
 

@@ -144,10 +144,8 @@ class GroupDeadlines(GroupObserver):
         is_put_off = self.assignments.get(member) == assignment and waits_for_its_coordinator(group, member)
         self.assignments[member] = assignment
         is_overdue = self.delayed.is_overdue(member, self.check.run.now, is_put_off=is_put_off)
-        if DELAYS_END.fails_if(is_overdue):
-            self.check.run.report(
-                DELAYS_END.violated(ENDLESS_DELAY, Place(group=self.group_id, member=f"member {member}"))
-            )
+        if rule := DELAYS_END.fails_if(is_overdue):
+            self.check.run.report(rule.violated(ENDLESS_DELAY, Place(group=self.group_id, member=f"member {member}")))
 
     @listener
     def fence(self, group: Group, member: int) -> None:
@@ -187,12 +185,16 @@ class GroupDeadlines(GroupObserver):
         is_heartbeat = isinstance(request, protocol.HeartbeatRequest) or epoch > protocol.JOINS
         is_leave = isinstance(request, protocol.LeaveGroupRequest) or epoch < protocol.JOINS
         place = Place(group=self.group_id, member=f"consumer {consumer.client}")
-        if is_heartbeat and HEARTBEATS_NEED_POLLS.fails_if(idle_ms > longest_ms(limit_ms)):
+        if is_heartbeat and (rule := HEARTBEATS_NEED_POLLS.fails_if(idle_ms > longest_ms(limit_ms))):
             problem = f"it sends a heartbeat {idle_ms} ms after its last poll"
-            self.check.run.report(HEARTBEATS_NEED_POLLS.violated(problem, place))
-        if is_leave and not state.is_closing and MEMBERS_SEND_HEARTBEATS_OR_LEAVE.fails_if(idle_ms <= limit_ms):
+            self.check.run.report(rule.violated(problem, place))
+        if (
+            is_leave
+            and not state.is_closing
+            and (rule := MEMBERS_SEND_HEARTBEATS_OR_LEAVE.fails_if(idle_ms <= limit_ms))
+        ):
             problem = f"it leaves {idle_ms} ms after its last poll, and max.poll.interval.ms is {limit_ms}"
-            self.check.run.report(MEMBERS_SEND_HEARTBEATS_OR_LEAVE.violated(problem, place))
+            self.check.run.report(rule.violated(problem, place))
 
 
 class Deadlines(Check):
@@ -251,12 +253,12 @@ class Deadlines(Check):
         if state.members:
             self.last_with_members[key] = group, now
         elif (
-            earlier_group is group and state.is_empty and RETENTION_BEGINS_WHEN_EMPTY.fails_if(state.empty_ms < used_ms)
+            earlier_group is group
+            and state.is_empty
+            and (rule := RETENTION_BEGINS_WHEN_EMPTY.fails_if(state.empty_ms < used_ms))
         ):
             violations.append(
-                RETENTION_BEGINS_WHEN_EMPTY.violated(
-                    f"it counts from {state.empty_ms} ms, and had members at {used_ms} ms", place
-                )
+                rule.violated(f"it counts from {state.empty_ms} ms, and had members at {used_ms} ms", place)
             )
         if not violations:
             return
@@ -275,11 +277,9 @@ class Deadlines(Check):
                 if entry.current.state is not State.ONGOING:
                     continue
                 since_ms = self.began_ms.setdefault(key, entry.since_ms)
-                if TRANSACTIONS_KEEP_THEIR_DEADLINE.fails_if(since_ms != entry.since_ms):
+                if rule := TRANSACTIONS_KEEP_THEIR_DEADLINE.fails_if(since_ms != entry.since_ms):
                     problem = f"it began at {since_ms} ms, and its time counts from {entry.since_ms} ms"
-                    self.run.report(
-                        TRANSACTIONS_KEEP_THEIR_DEADLINE.violated(problem, Place(member=f"transactional id {name}"))
-                    )
+                    self.run.report(rule.violated(problem, Place(member=f"transactional id {name}")))
 
     @listener
     def finish_request(self, broker: int, request_id: RequestId) -> None:
@@ -307,9 +307,11 @@ class Deadlines(Check):
                 continue
             timeout_ms = old.timeout_ms or settings.transaction_timeout_ms
             limit_ms = timeout_ms if old.state is State.ONGOING else settings.transactional_id_expiration_ms
-            if TRANSACTIONS_GET_THEIR_TIME.fails_if(now - since_ms < limit_ms) and not has_gone_back(self.run.events):
+            if (rule := TRANSACTIONS_GET_THEIR_TIME.fails_if(now - since_ms < limit_ms)) and not has_gone_back(
+                self.run.events
+            ):
                 problem = f"it goes from {old.state.name} to {new.state.name} after {now - since_ms} of {limit_ms} ms"
-                self.run.report(TRANSACTIONS_GET_THEIR_TIME.violated(problem, Place(member=f"transactional id {name}")))
+                self.run.report(rule.violated(problem, Place(member=f"transactional id {name}")))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         """Check the removals of members. This waits for the end, since the time of an event is known only after it.
@@ -323,6 +325,6 @@ class Deadlines(Check):
                 heard_ms = min(time_ms for _, time_ms in events[heartbeat_event : removal_event + 1])
                 _, removed_ms = events[removal_event]
                 silent_ms = removed_ms - heard_ms
-                if MEMBERS_KEEP_THEIR_SESSIONS.fails_if(silent_ms < timeout_ms):
+                if rule := MEMBERS_KEEP_THEIR_SESSIONS.fails_if(silent_ms < timeout_ms):
                     problem = f"it was removed {silent_ms} ms after a heartbeat, and had {timeout_ms} ms"
-                    yield MEMBERS_KEEP_THEIR_SESSIONS.violated(problem, Place(group=name, member=f"member {member}"))
+                    yield rule.violated(problem, Place(group=name, member=f"member {member}"))

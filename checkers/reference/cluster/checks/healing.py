@@ -254,10 +254,10 @@ class QuorumHealing:
             violation = self.commit_in_majority(missing, events_max)
         else:
             checks_hold = self.advance(events_max, lambda: not self.pending() or self.lacks_a_disk())
-            is_stuck = checks_hold and CONTROLLERS_CONVERGE.fails_if(
+            rule = checks_hold and CONTROLLERS_CONVERGE.fails_if(
                 self.pending(), broken_if(self.lacks_a_disk(), VOTERS_KEEP_DISKS)
             )
-            violation = CONTROLLERS_CONVERGE.violated(self.pending()) if is_stuck else None
+            violation = rule.violated(self.pending()) if rule else None
         return violation and replace(violation, event=start, missing=missing)
 
     def commit_in_majority(self, missing: tuple[int, ...], events_max: int) -> Violation | None:
@@ -283,11 +283,11 @@ class QuorumHealing:
             return False
 
         run.cut(links)
-        is_stuck = self.advance(events_max, is_over) and A_MAJORITY_COMMITS.fails_if(
+        rule = self.advance(events_max, is_over) and A_MAJORITY_COMMITS.fails_if(
             not is_over(), self.broken_for(members)
         )
         run.connect(links)
-        return A_MAJORITY_COMMITS.violated("a majority is connected, but commits nothing") if is_stuck else None
+        return rule.violated("a majority is connected, but commits nothing") if rule else None
 
     def broken_for(self, connected: Collection[Node]) -> frozenset[Named]:
         """Why some nodes that were drawn as a majority can't elect a leader, if they can't."""

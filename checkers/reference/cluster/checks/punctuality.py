@@ -56,11 +56,9 @@ class Punctuality(Check):
                 entry.current.timeout_ms or coordinator.settings.transaction_timeout_ms
             )
             may_end = entry.current.state is State.ONGOING and entry.pending is None and entry.retry_ms + GRACE_MS < now
-            if may_end and LATE_TRANSACTIONS_END.fails_if(end_ms < now):
+            if may_end and (rule := LATE_TRANSACTIONS_END.fails_if(end_ms < now)):
                 place = Place(member=f"transactional id {name}")
-                self.run.report(
-                    LATE_TRANSACTIONS_END.violated(f"it is open {now - entry.since_ms} ms after it began", place)
-                )
+                self.run.report(rule.violated(f"it is open {now - entry.since_ms} ms after it began", place))
 
     def check_groups(self, coordinator: Coordinator, now: int) -> None:
         since_ms = self.active_since_ms.setdefault(coordinator, now)
@@ -69,8 +67,8 @@ class Punctuality(Check):
             if retry_ms >= now:
                 continue
             for member in hosted.group.state().members:
-                if LATE_MEMBERS_GO.fails_if(self.is_overdue(hosted.group, member, now)):
-                    self.run.report(LATE_MEMBERS_GO.violated(f"member {member} gets more time", Place(group=group_id)))
+                if rule := LATE_MEMBERS_GO.fails_if(self.is_overdue(hosted.group, member, now)):
+                    self.run.report(rule.violated(f"member {member} gets more time", Place(group=group_id)))
             if not coordinator.staged_partitions(group_id):
                 self.check_offsets(hosted, max(since_ms, retry_ms), now)
 
@@ -95,8 +93,8 @@ class Punctuality(Check):
             return
         for partition, offset in hosted.state().latest.items():
             expiry_ms = max(offset.committed_ms, state.empty_ms) + longest_ms(settings.offsets_retention_ms)
-            if OLD_OFFSETS_GO.fails_if(expiry_ms < one_interval_ago_ms):
+            if rule := OLD_OFFSETS_GO.fails_if(expiry_ms < one_interval_ago_ms):
                 problem = (
                     f"the offset of partition {partition} is there {now - expiry_ms} ms after its longest retention"
                 )
-                self.run.report(OLD_OFFSETS_GO.violated(problem, Place(group=settings.group_id)))
+                self.run.report(rule.violated(problem, Place(group=settings.group_id)))

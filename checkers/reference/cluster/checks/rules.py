@@ -57,23 +57,17 @@ class Rules(Check):
             if (
                 start
                 and not replica.state().known.topic.is_compacted
-                and RETENTION_KEEPS_YOUNG_RECORDS.fails_if(start > expired)
+                and (rule := RETENTION_KEEPS_YOUNG_RECORDS.fails_if(start > expired))
             ):
                 problem = f"the log starts at {start}, and only the records before {expired} were ever too old"
-                self.run.report(
-                    RETENTION_KEEPS_YOUNG_RECORDS.violated(
-                        problem, replace(log_tracker.places[number], member=f"broker {broker}")
-                    )
-                )
+                self.run.report(rule.violated(problem, replace(log_tracker.places[number], member=f"broker {broker}")))
 
     @listener
     def expire_session(self, controller: int, epoch: int, broker: int, now: int) -> None:
         """The broker must have been silent."""
         silent_ms = now - self.heard_ms.get((controller, epoch, broker), self.heard_ms[controller, epoch, None])
-        if SESSIONS_LAST.fails_if(silent_ms <= self.run.system.cluster.broker_session_timeout_ms):
-            self.run.report(
-                SESSIONS_LAST.violated(f"it was fenced after {silent_ms} ms", Place(member=f"broker {broker}"))
-            )
+        if rule := SESSIONS_LAST.fails_if(silent_ms <= self.run.system.cluster.broker_session_timeout_ms):
+            self.run.report(rule.violated(f"it was fenced after {silent_ms} ms", Place(member=f"broker {broker}")))
 
     @listener
     def reload_producers(self, replica: Replica) -> None:
@@ -96,13 +90,13 @@ class Rules(Check):
         for producer, (_, offsets) in last.items():
             entry = replica.producers.states.state().entries.get(producer)
             remembered = [] if entry is None else [batch.first_offset for batch in entry.batches]
-            if PRODUCER_STATE_FOLLOWS_THE_LOG.fails_if(remembered != offsets[-len(remembered) :]):
+            if rule := PRODUCER_STATE_FOLLOWS_THE_LOG.fails_if(remembered != offsets[-len(remembered) :]):
                 place = replace(self.run.log_tracker.places[replica.partition], member=f"broker {replica.number}")
                 latest = offsets[-REMEMBERED_BATCHES:]
                 problem = (
                     f"it remembers the batches of producer id {producer} at {remembered}, and its log has {latest}"
                 )
-                self.run.report(PRODUCER_STATE_FOLLOWS_THE_LOG.violated(problem, place))
+                self.run.report(rule.violated(problem, place))
 
     @listener
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
@@ -117,8 +111,6 @@ class Rules(Check):
         removes_records = self.run.log_tracker.removes_records(position.partition)
         first_offset = self.run.log_tracker.first_offsets[position.partition]
         is_at_removed_records = removes_records or 0 < state.offset <= first_offset
-        if not is_at_removed_records and POSITIONS_HAVE_THEIR_EPOCH.fails_if(start >= state.offset):
+        if not is_at_removed_records and (rule := POSITIONS_HAVE_THEIR_EPOCH.fails_if(start >= state.offset)):
             problem = f"the position {state.offset} has epoch {state.offset_epoch}, which begins at {start}"
-            self.run.report(
-                POSITIONS_HAVE_THEIR_EPOCH.violated(problem, self.run.log_tracker.places[position.partition])
-            )
+            self.run.report(rule.violated(problem, self.run.log_tracker.places[position.partition]))

@@ -101,9 +101,9 @@ class WatchedQuorum(QuorumStates):
             heard.add(follower)
         if node.timer != end_ms:
             self.contacts[node.epoch] = node.timer, {leader}
-            if LEADERS_NEED_A_MAJORITY.fails_if(2 * len(heard & voters) <= len(voters)):
+            if rule := LEADERS_NEED_A_MAJORITY.fails_if(2 * len(heard & voters) <= len(voters)):
                 problem = f"of the voters {sorted(voters)}, it has heard only {sorted(heard & voters)}"
-                self.run.report(LEADERS_NEED_A_MAJORITY.violated(problem, Place(member=f"controller {leader}")))
+                self.run.report(rule.violated(problem, Place(member=f"controller {leader}")))
 
     def write(self, action: str, arguments: tuple[int, ...], *parts: Write) -> None:
         """Append a step, after which a leader may have lost its role."""
@@ -122,12 +122,10 @@ class WatchedQuorum(QuorumStates):
             if (
                 fetch is quorum.fetches.get(follower)
                 and fetch.response is None
-                and HELD_FETCHES_ARE_ANSWERED.fails_if(not is_refused)
+                and (rule := HELD_FETCHES_ARE_ANSWERED.fails_if(not is_refused))
             ):
                 place = Place(member=f"controller {fetch.receiver}")
-                self.run.report(
-                    HELD_FETCHES_ARE_ANSWERED.violated(f"the fetch of controller {follower} gets no response", place)
-                )
+                self.run.report(rule.violated(f"the fetch of controller {follower} gets no response", place))
 
 
 def quorum_of(run: Run) -> QuorumSettings | None:

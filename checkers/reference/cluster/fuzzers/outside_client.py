@@ -127,9 +127,9 @@ class OutsideClient:
                 break
             self.simulation.run_for(PAUSE_MS)
         for request, count in self.count_responses():
-            if REQUESTS_ARE_ANSWERED.fails_if(count != 1):
+            if rule := REQUESTS_ARE_ANSWERED.fails_if(count != 1):
                 problem = f"{describe_request(self.simulation.state, request)} has {count} responses"
-                raise PropertyViolated(REQUESTS_ARE_ANSWERED.violated(problem))
+                raise PropertyViolated(rule.violated(problem))
 
     def count_responses(self) -> list[tuple[Request, int]]:
         """Each request that needs a response, and how many it has got."""

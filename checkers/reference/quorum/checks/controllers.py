@@ -89,11 +89,11 @@ class QuorumRules(QuorumObserver):
         voters = sorted(leader.log.voters)
         nodes = (self.nodes[voter].state() for voter in voters)
         holders = [node.number for node in nodes if node.log.flushed >= self.committed_end or node.has_lost_disk]
-        if COMMITTED_ENTRIES_ARE_DURABLE.fails_if(2 * len(holders) <= len(voters)):
+        if rule := COMMITTED_ENTRIES_ARE_DURABLE.fails_if(2 * len(holders) <= len(voters)):
             problem = (
                 f"it commits offset {self.committed_end - 1}, which only {holders} of the voters {voters} have on disk"
             )
-            self.report(COMMITTED_ENTRIES_ARE_DURABLE, leader.number, problem)
+            self.report(rule, leader.number, problem)
 
     @listener
     def flush(self, leader: int) -> None:
@@ -111,9 +111,9 @@ class QuorumRules(QuorumObserver):
             return
         entries = self.nodes[follower].log.read(node.applied, node.high_watermark - node.applied)
         for offset, entry in enumerate(entries, node.applied):
-            if CONTROLLERS_APPLY_THE_SAME_ENTRIES.fails_if(self.committed.get(offset, entry) != entry):
+            if rule := CONTROLLERS_APPLY_THE_SAME_ENTRIES.fails_if(self.committed.get(offset, entry) != entry):
                 self.report(
-                    CONTROLLERS_APPLY_THE_SAME_ENTRIES,
+                    rule,
                     follower,
                     f"it applies another entry at offset {offset} than the leader has",
                 )
@@ -121,11 +121,11 @@ class QuorumRules(QuorumObserver):
     @listener
     def take_snapshot(self, number: int) -> None:
         snapshot = self.nodes[number].log.state().snapshot
-        if SNAPSHOTS_REPLACE_THEIR_PREFIX.fails_if(snapshot.size != snapshot.offset):
+        if rule := SNAPSHOTS_REPLACE_THEIR_PREFIX.fails_if(snapshot.size != snapshot.offset):
             problem = (
                 f"its snapshot has {snapshot.size} entries, and whoever loads it goes on at offset {snapshot.offset}"
             )
-            self.report(SNAPSHOTS_REPLACE_THEIR_PREFIX, number, problem)
+            self.report(rule, number, problem)
 
     # -- changes of the voters
 
@@ -141,9 +141,9 @@ class QuorumRules(QuorumObserver):
         self.note_commits(leader)
         log = leader.log
         committed = self.nodes[leader.number].log.voters_at(max(self.committed_end, log.snapshot.offset))
-        if MAJORITIES_SHARE_A_VOTER.fails_if(not majorities_overlap(log.voters, committed)):
+        if rule := MAJORITIES_SHARE_A_VOTER.fails_if(not majorities_overlap(log.voters, committed)):
             problem = f"it counts on the voters {sorted(log.voters)}, while the others count on {sorted(committed)}"
-            self.report(MAJORITIES_SHARE_A_VOTER, leader.number, problem)
+            self.report(rule, leader.number, problem)
 
     # -- elections
 
@@ -224,9 +224,9 @@ class QuorumRules(QuorumObserver):
 
     def check_new_leader(self, leader: NodeState) -> None:
         first = self.leaders.setdefault(leader.epoch, leader.number)
-        if ONE_CONTROLLER_LEADS_EACH_EPOCH.fails_if(first != leader.number):
+        if rule := ONE_CONTROLLER_LEADS_EACH_EPOCH.fails_if(first != leader.number):
             self.report(
-                ONE_CONTROLLER_LEADS_EACH_EPOCH,
+                rule,
                 leader.number,
                 f"it leads in epoch {leader.epoch}, and so has controller {first}",
             )
@@ -236,10 +236,10 @@ class QuorumRules(QuorumObserver):
         if (
             last is not None
             and end > leader.log.start_offset
-            and LEADERS_HAVE_COMMITTED_ENTRIES.fails_if(log.read(end - 1, 1) != (last,))
+            and (rule := LEADERS_HAVE_COMMITTED_ENTRIES.fails_if(log.read(end - 1, 1) != (last,)))
         ):
             problem = f"it leads in epoch {leader.epoch} without the committed entry at offset {end - 1}"
-            self.report(LEADERS_HAVE_COMMITTED_ENTRIES, leader.number, problem)
+            self.report(rule, leader.number, problem)
 
 
 class Controllers(Check):

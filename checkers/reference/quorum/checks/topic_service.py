@@ -219,8 +219,8 @@ class TopicRules:
     def configure(self, topic: Topic) -> None:
         """A topic gets other settings, and keeps its size."""
         old = self.configs[topic.name]
-        if NOTHING_ELSE_CHANGES.fails_if(old.name not in self.topics):
-            self.report(NOTHING_ELSE_CHANGES, "a topic that does not exist gets a setting")
+        if rule := NOTHING_ELSE_CHANGES.fails_if(old.name not in self.topics):
+            self.report(rule, "a topic that does not exist gets a setting")
         self.configs[old.name] = replace(
             topic, partitions=old.partitions, replication_factor=old.replication_factor, replicas=old.replicas
         )
@@ -239,16 +239,16 @@ class TopicRules:
 
         actual = [(record.state.topic, record.state.index) for record in new]
         expected = [(topic, len(existing) + number) for number in range(len(new))]
-        if NOTHING_ELSE_CHANGES.fails_if(actual != expected):
-            self.report(NOTHING_ELSE_CHANGES, "the partitions of a topic do not fit together")
+        if rule := NOTHING_ELSE_CHANGES.fails_if(actual != expected):
+            self.report(rule, "the partitions of a topic do not fit together")
 
         size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
         are_placed = all(
             self.are_brokers(replicas) and (replicas == topic.replicas if is_fixed else len(replicas) == size)
             for replicas in placed
         )
-        if REPLICAS_ARE_PLACED.fails_if(not are_placed):
-            self.report(REPLICAS_ARE_PLACED, "a partition has other replicas than its topic asks for")
+        if rule := REPLICAS_ARE_PLACED.fails_if(not are_placed):
+            self.report(rule, "a partition has other replicas than its topic asks for")
 
         is_requested = bool(existing) or name not in INTERNAL_TOPICS
         self.note_change(change, change._replace(replicas=()), is_requested=is_requested)
@@ -280,8 +280,8 @@ class TopicRules:
             expected = target_set, set[int](), set[int]()
         else:
             expected = target_set | removing, adding, removing
-        if REPLICAS_MOVE_WHEN_IN_SYNC.fails_if(not self.are_brokers(new.replicas) or actual != expected):
-            self.report(REPLICAS_MOVE_WHEN_IN_SYNC, f"a partition with {old} and ISR {set(isr)} gets {new}")
+        if rule := REPLICAS_MOVE_WHEN_IN_SYNC.fails_if(not self.are_brokers(new.replicas) or actual != expected):
+            self.report(rule, f"a partition with {old} and ISR {set(isr)} gets {new}")
 
         targets = (target, None) if is_back else (target,)
         forms = (Change(partition, replicas=(replicas,)) for replicas in targets)
@@ -302,17 +302,17 @@ class TopicRules:
                 for partition, state in metadata.partitions.items()
             }
             topics = {name: list(partitions) for name, partitions in metadata.topics.items()}
-            if MEMORY_IS_THE_LOG.fails_if((topics, actual) != (self.topics, dict(self.partitions()))):
-                self.report(MEMORY_IS_THE_LOG, "the topics are others than the metadata log has")
-            elif MEMORY_IS_THE_LOG.fails_if(
+            if rule := MEMORY_IS_THE_LOG.fails_if((topics, actual) != (self.topics, dict(self.partitions()))):
+                self.report(rule, "the topics are others than the metadata log has")
+            elif rule := MEMORY_IS_THE_LOG.fails_if(
                 any(
                     cluster.partitions[partition].state().newest != state
                     for partition, state in metadata.partitions.items()
                 )
             ):
-                self.report(MEMORY_IS_THE_LOG, "a partition is another than the metadata log has")
-            elif ONLY_SMALL_ISRS_HAVE_AN_ELR.fails_if(any(map(has_wrong_elr, metadata.partitions.values()))):
-                self.report(ONLY_SMALL_ISRS_HAVE_AN_ELR, "a replica may be elected that may lack records")
+                self.report(rule, "a partition is another than the metadata log has")
+            elif rule := ONLY_SMALL_ISRS_HAVE_AN_ELR.fails_if(any(map(has_wrong_elr, metadata.partitions.values()))):
+                self.report(rule, "a replica may be elected that may lack records")
 
     def partitions(self) -> Iterator[tuple[PartitionId, tuple[object, ...]]]:
         """Each partition with its topic, its assignment and its effective min.insync.replicas."""
@@ -331,19 +331,21 @@ class TopicRules:
         active = cluster.controllers.active(number)
         if isinstance(controllers, ControllerQuorum) and not controllers.is_settled(number):
             return
-        if active is not None and MEMORY_IS_THE_LOG.fails_if(active.metadata != cluster.metadata):
-            self.report(MEMORY_IS_THE_LOG, "a controller has other metadata than its log")
+        if active is not None and (rule := MEMORY_IS_THE_LOG.fails_if(active.metadata != cluster.metadata)):
+            self.report(rule, "a controller has other metadata than its log")
 
     def respond(self, call: Call[TopicsRequest], response: protocol.TopicsResponse) -> None:
         """A change is confirmed only after it is committed."""
         self.read_log()
         for change, error in zip(changes_of(call.request), response.errors, strict=True):
-            if not error and TOPIC_RESPONSES_FOLLOW_COMMITS.fails_if(not self.has_happened(change, call.end_before)):
-                self.report(TOPIC_RESPONSES_FOLLOW_COMMITS, "a change of a topic is confirmed, not committed")
-            elif error and CONTROLLER_REFUSALS_HAVE_CAUSES.fails_if(
-                not self.may_refuse(change, error, call.end_before)
+            if not error and (
+                rule := TOPIC_RESPONSES_FOLLOW_COMMITS.fails_if(not self.has_happened(change, call.end_before))
             ):
-                self.report(CONTROLLER_REFUSALS_HAVE_CAUSES, f"a change of a topic is refused with {error.name}")
+                self.report(rule, "a change of a topic is confirmed, not committed")
+            elif error and (
+                rule := CONTROLLER_REFUSALS_HAVE_CAUSES.fails_if(not self.may_refuse(change, error, call.end_before))
+            ):
+                self.report(rule, f"a change of a topic is refused with {error.name}")
 
     def has_happened(self, change: Change, changes_before: int) -> bool:
         """Whether a change was committed since its request, or asks for a target that the partition had then."""
@@ -424,19 +426,19 @@ class TopicRules:
             ]
             for name, numbers in metadata.topics.items()
         }
-        if METADATA_IS_THE_LOG.fails_if(
+        if rule := METADATA_IS_THE_LOG.fails_if(
             reported != read or set(response.brokers) != set(range(len(cluster.brokers))) - metadata.fenced
         ):
-            self.report(METADATA_IS_THE_LOG, "a broker describes other metadata than it has read")
+            self.report(rule, "a broker describes other metadata than it has read")
         elif offset != cluster.state().metadata_offset:
             return
-        elif MEMORY_IS_THE_LOG.fails_if(broker.metadata != cluster.metadata):
-            self.report(MEMORY_IS_THE_LOG, "a broker has other metadata than the log that it has read")
-        elif MEMORY_IS_THE_LOG.fails_if(not has_its_replicas(broker, cluster.partitions_of(broker.number))):
-            self.report(MEMORY_IS_THE_LOG, "a broker has other replicas than the log that it has read")
+        elif rule := MEMORY_IS_THE_LOG.fails_if(broker.metadata != cluster.metadata):
+            self.report(rule, "a broker has other metadata than the log that it has read")
+        elif rule := MEMORY_IS_THE_LOG.fails_if(not has_its_replicas(broker, cluster.partitions_of(broker.number))):
+            self.report(rule, "a broker has other replicas than the log that it has read")
 
     def give_producer_id(self, _call: Call[protocol.Request], response: protocol.InitProducerIdResponse) -> None:
         """No id is given out twice."""
-        if PRODUCER_IDS_ARE_UNIQUE.fails_if(response.producer_id in self.producer_ids):
-            self.report(PRODUCER_IDS_ARE_UNIQUE, "two producers have got the same id")
+        if rule := PRODUCER_IDS_ARE_UNIQUE.fails_if(response.producer_id in self.producer_ids):
+            self.report(rule, "two producers have got the same id")
         self.producer_ids.add(response.producer_id)

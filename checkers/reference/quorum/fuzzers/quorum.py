@@ -148,10 +148,10 @@ def check_role(step: TriedEvent, usual: RoleAndEpoch) -> None:
     node = step.node
     found = node.role, node.epoch
     legal = legal_roles(step.old, node, step.event, usual, step.now)
-    if ROLES_FOLLOW_THE_RULES.fails_if(found not in legal):
+    if rule := ROLES_FOLLOW_THE_RULES.fails_if(found not in legal):
         choices = " or ".join(sorted(f"{role.name} in epoch {epoch}" for role, epoch in legal))
         problem = f"{node.number} is {node.role.name} in epoch {node.epoch}, where {choices} would be right"
-        raise PropertyViolated(ROLES_FOLLOW_THE_RULES.violated(problem))
+        raise PropertyViolated(rule.violated(problem))
     if step.repeats_pre_vote:
         ROLES_FOLLOW_THE_RULES.require(
             node.timer > step.now and not node.refused, f"the pre-vote of {node.number} neither ends nor begins again"

@@ -35,8 +35,8 @@ class GroupProgress:
     def check(self, log: ReplicaLog, coordinator: Coordinator) -> None:
         for group_id, hosted in coordinator.groups.items():
             unsent = hosted.outbox.responses or hosted.outbox.records
-            if RESPONSES_WAIT_ONLY_FOR_COMMITS.fails_if(unsent):
-                self.report(RESPONSES_WAIT_ONLY_FOR_COMMITS, f"group {group_id} has neither sent nor written {unsent}")
+            if rule := RESPONSES_WAIT_ONLY_FOR_COMMITS.fails_if(unsent):
+                self.report(rule, f"group {group_id} has neither sent nor written {unsent}")
         high_watermark = coordinator.state().high_watermark
         if self.high_watermarks.get(coordinator) != high_watermark:
             self.high_watermarks[coordinator] = high_watermark
@@ -50,9 +50,9 @@ class GroupProgress:
             served = {
                 partition: offset for partition, offset, _ in hosted.state().committed.values() if offset != NO_OFFSET
             }
-            if (expected or served) and SERVED_OFFSETS_ARE_COMMITTED.fails_if(served != expected):
+            if (expected or served) and (rule := SERVED_OFFSETS_ARE_COMMITTED.fails_if(served != expected)):
                 self.report(
-                    SERVED_OFFSETS_ARE_COMMITTED,
+                    rule,
                     f"group {group_id} would serve the offsets {served}; its log has committed {expected}",
                 )
 
@@ -62,8 +62,8 @@ class GroupProgress:
             hosted = coordinator.groups.get(group_id)
             in_memory = set() if hosted is None else set(hosted.group.state().members)
             stored = set(of_kind(values, Kind.MEMBER))
-            if stored and MEMBERS_ARE_LOADED.fails_if(in_memory != stored):
+            if stored and (rule := MEMBERS_ARE_LOADED.fails_if(in_memory != stored)):
                 self.report(
-                    MEMBERS_ARE_LOADED,
+                    rule,
                     f"group {group_id} has the members {sorted(in_memory)}, and its log {sorted(stored)}",
                 )

@@ -423,9 +423,9 @@ class GroupRules:
             member is not None
             and member_id not in undisturbed
             and member.instance == request.instance_id
-            and MEMBERS_HAVE_THEIR_TIMEOUTS.fails_if(member.timeouts_ms != request.timeouts_ms)
+            and (rule := MEMBERS_HAVE_THEIR_TIMEOUTS.fails_if(member.timeouts_ms != request.timeouts_ms))
         ):
-            self.report(MEMBERS_HAVE_THEIR_TIMEOUTS, "a member has other timeouts than it has asked for")
+            self.report(rule, "a member has other timeouts than it has asked for")
 
     def compare_memory(self, log: ReplicaLog, coordinator: Coordinator) -> None:
         """A coordinator has what its log says, whether that is committed or not."""
@@ -436,13 +436,11 @@ class GroupRules:
             values = in_log.of(group_id)
             stored = of_kind(values, Kind.OFFSET)
             has_lost_timeouts = has_just_loaded and not has_timeouts(hosted.group, values)
-            if OFFSETS_MATCH_THE_LOG.fails_if((latest := hosted.state().latest) != stored):
-                self.report(OFFSETS_MATCH_THE_LOG, f"group {group_id} {describe_offsets(latest, stored)}")
-            elif GROUPS_MATCH_THE_LOG.fails_if(has_lost_timeouts or not is_in_log(hosted.group, values)):
+            if rule := OFFSETS_MATCH_THE_LOG.fails_if((latest := hosted.state().latest) != stored):
+                self.report(rule, f"group {group_id} {describe_offsets(latest, stored)}")
+            elif rule := GROUPS_MATCH_THE_LOG.fails_if(has_lost_timeouts or not is_in_log(hosted.group, values)):
                 members = hosted.group.state().members
-                self.report(
-                    GROUPS_MATCH_THE_LOG, f"group {group_id} has the members {members}, and its log has {values}"
-                )
+                self.report(rule, f"group {group_id} has the members {members}, and its log has {values}")
         for group_id, values in in_log.values.items():
             if group_id not in coordinator.groups and (stored := of_kind(values, Kind.OFFSET)):
                 self.report(OFFSETS_MATCH_THE_LOG, f"group {group_id} {describe_offsets({}, stored)}")
@@ -453,11 +451,11 @@ class GroupRules:
         request = call.request
         if log is None or response.error in COORDINATOR_ERRORS:
             return
-        if call.is_valid and GROUP_REFUSALS_HAVE_CAUSES.fails_if(response.error):
+        if call.is_valid and (failed := GROUP_REFUSALS_HAVE_CAUSES.fails_if(response.error)):
             problem = f"a coordinator responds to a {type(request).__name__} with {response.error.name}"
-            self.report(GROUP_REFUSALS_HAVE_CAUSES, problem)
-        if call.is_outdated and OUTDATED_MEMBERS_ARE_TOLD.fails_if(not response.error):
-            self.report(OUTDATED_MEMBERS_ARE_TOLD, f"a coordinator accepts {request}")
+            self.report(failed, problem)
+        if call.is_outdated and (failed := OUTDATED_MEMBERS_ARE_TOLD.fails_if(not response.error)):
+            self.report(failed, f"a coordinator accepts {request}")
         if is_refusal_about_offsets(request, response):
             return
         replica = log.replica.state()
@@ -496,15 +494,17 @@ class GroupRules:
         if response.error not in (Error.NONE, Error.UNSTABLE_OFFSET_COMMIT):
             return
         states = self.groups.committed_since(log, confirmed_end)
-        if FETCHED_OFFSETS_ARE_COMMITTED.fails_if(not any(is_answer_of(state, request, response) for state in states)):
+        if rule := FETCHED_OFFSETS_ARE_COMMITTED.fails_if(
+            not any(is_answer_of(state, request, response) for state in states)
+        ):
             problem = f"group {request.group_id} has not committed these offsets: {response.offsets}"
-            self.report(FETCHED_OFFSETS_ARE_COMMITTED, problem)
+            self.report(rule, problem)
 
     def check_staged_offsets(self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, end_before: int) -> None:
         """The offsets of a transaction are confirmed once a batch of its producer with them is committed."""
         is_committed = any(has_staged(state, request) for state in self.groups.committed_since(log, end_before))
-        if STAGING_RESPONSES_FOLLOW_COMMITS.fails_if(not is_committed):
-            self.report(STAGING_RESPONSES_FOLLOW_COMMITS, "staged offsets are confirmed before they are committed")
+        if rule := STAGING_RESPONSES_FOLLOW_COMMITS.fails_if(not is_committed):
+            self.report(rule, "staged offsets are confirmed before they are committed")
 
     def check_consumer(self, broker: int, request: protocol.TxnOffsetCommitRequest) -> None:
         """A transaction's offsets were written at once. If it names a consumer, that must be able to commit."""
@@ -513,9 +513,9 @@ class GroupRules:
         if (
             hosted is not None
             and names_consumer
-            and STAGED_OFFSETS_ARE_FENCED.fails_if(not may_commit(hosted.group, request))
+            and (rule := STAGED_OFFSETS_ARE_FENCED.fails_if(not may_commit(hosted.group, request)))
         ):
-            self.report(STAGED_OFFSETS_ARE_FENCED, f"the offsets of a fenced member are staged: {request}")
+            self.report(rule, f"the offsets of a fenced member are staged: {request}")
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """An offset is removed with its partition, or if it has no subscriber: on request, or when it is old."""
@@ -527,8 +527,10 @@ class GroupRules:
         removed = [key for key, value in decoded.records if key.kind is Kind.OFFSET and value is None]
         hosted = self.hosted(broker.number, decoded.group_id)
         request = None if self.handling is None else self.handling.request
-        if hosted is not None and GROUPS_MATCH_THE_LOG.fails_if(not has_timeouts(hosted.group, dict(decoded.records))):
-            self.report(GROUPS_MATCH_THE_LOG, "a group coordinator writes other timeouts than members have")
+        if hosted is not None and (
+            rule := GROUPS_MATCH_THE_LOG.fails_if(not has_timeouts(hosted.group, dict(decoded.records)))
+        ):
+            self.report(rule, "a group coordinator writes other timeouts than members have")
         for key in removed:
             if broker.metadata.is_deleted(key.item):
                 continue
@@ -545,5 +547,5 @@ class GroupRules:
                 is_staged = any(offset.group_id == decoded.group_id and offset.key == key for offset in before.staged)
                 has_cause = is_expired and not is_staged
             is_unused = may_remove_offset(hosted.group, key.item, request, broker.metadata)
-            if OFFSETS_STAY.fails_if(not (has_cause and is_unused)):
-                self.report(OFFSETS_STAY, f"group {decoded.group_id} loses its offset of partition {key.item}: {old}")
+            if rule := OFFSETS_STAY.fails_if(not (has_cause and is_unused)):
+                self.report(rule, f"group {decoded.group_id} loses its offset of partition {key.item}: {old}")

@@ -152,10 +152,8 @@ class GroupRules(GroupObserver):
         subscribed = self.topics.get(consumer.client, consumer.settings.topics)
         for partition in partitions_of(partitions):
             topic = self.run.log_tracker.topics[partition].name
-            if MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO.fails_if(topic not in subscribed):
-                self.report(
-                    MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO, f"it has not subscribed to {topic}", consumer.client, partition
-                )
+            if rule := MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO.fails_if(topic not in subscribed):
+                self.report(rule, f"it has not subscribed to {topic}", consumer.client, partition)
             last = self.ownerships.get(partition, Ownership(generation=0, client=consumer.client, turn=0))
             if generation >= last.generation:
                 turn = last.turn if last.client == consumer.client else last.turn + 1
@@ -233,9 +231,11 @@ class GroupRules(GroupObserver):
         for partition, (turn, generation) in self.turns_of_commits.get(request_id, {}).items():
             self.committed.add(partition)
             is_current = request_id not in self.history.served_by_former_coordinator
-            if is_current and FORMER_OWNERS_COMMIT_NOTHING.fails_if(self.turn_of(partition) > turn, self.broken):
+            if is_current and (
+                rule := FORMER_OWNERS_COMMIT_NOTHING.fails_if(self.turn_of(partition) > turn, self.broken)
+            ):
                 self.report(
-                    FORMER_OWNERS_COMMIT_NOTHING,
+                    rule,
                     "the commit of a former owner was accepted",
                     request_id.client,
                     partition,
@@ -249,9 +249,9 @@ class GroupRules(GroupObserver):
     @listener
     def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """A group may be larger than `group.max.size` only because of static members that are away."""
-        if GROUP_KEEPS_ITS_SIZE.fails_if(len(requests) > group.settings.group_max_size):
+        if rule := GROUP_KEEPS_ITS_SIZE.fails_if(len(requests) > group.settings.group_max_size):
             self.report(
-                GROUP_KEEPS_ITS_SIZE,
+                rule,
                 f"{len(requests)} members have joined, and {group.settings.group_max_size} may",
                 None,
             )
@@ -420,11 +420,9 @@ class Groups(Check):
                 continue
             offsets = coordinator.groups[name].state().latest
             for partition in sorted(self.run.log_tracker.deleted & rules.committed):
-                if OFFSETS_GO_WITH_THEIR_TOPIC.fails_if(partition in offsets):
+                if rule := OFFSETS_GO_WITH_THEIR_TOPIC.fails_if(partition in offsets):
                     place = replace(self.run.log_tracker.places[partition], group=name)
-                    return OFFSETS_GO_WITH_THEIR_TOPIC.violated(
-                        f"offset {offsets[partition].offset} stays committed", place
-                    )
+                    return rule.violated(f"offset {offsets[partition].offset} stays committed", place)
         return None
 
     def recorders(self) -> Iterator[Recorder]:
@@ -446,7 +444,7 @@ class Groups(Check):
                 if (
                     is_drained
                     and any(end > history.expired[partition] for partition, end in history.produced.items())
-                    and GROUPS_POLL_EVERY_RECORD.fails_if("poll" not in done, rules.broken_in(""))
+                    and (rule := GROUPS_POLL_EVERY_RECORD.fails_if("poll" not in done, rules.broken_in("")))
                 ):
-                    yield GROUPS_POLL_EVERY_RECORD.violated("no member has polled anything", Place(group=name))
+                    yield rule.violated("no member has polled anything", Place(group=name))
                 yield from find_missed(self.run, history.processed, history.settings, is_drained=is_drained)

@@ -126,9 +126,9 @@ class MemberRules(GroupObserver):
             return
         for partition in partitions_of(state.owned):
             generation, owner = self.last_owners.get(partition, (0, consumer.client))
-            if OWNERS_READ_ALONE.fails_if(owner != consumer.client and generation <= state.generation):
+            if rule := OWNERS_READ_ALONE.fails_if(owner != consumer.client and generation <= state.generation):
                 problem = f"it reads on in generation {state.generation}; consumer {owner} has it since {generation}"
-                self.report(OWNERS_READ_ALONE, problem, consumer.client, log_tracker.places[partition])
+                self.report(rule, problem, consumer.client, log_tracker.places[partition])
 
     def note_request(self, broker: int, request_id: RequestId, request: Request) -> None:
         """A coordinator is about to handle a request of this group."""

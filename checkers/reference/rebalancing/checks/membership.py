@@ -74,14 +74,10 @@ class Membership(Check):
         if self.leave is not None and self.leave.request_id == request_id and response.error:
             self.leave = None
         group_id = self.first_joins.pop((broker, request_id), None)
-        if group_id is not None and EMPTY_GROUPS_TAKE_ANY_MEMBER.fails_if(
-            response.error is Error.INCONSISTENT_GROUP_PROTOCOL
+        if group_id is not None and (
+            rule := EMPTY_GROUPS_TAKE_ANY_MEMBER.fails_if(response.error is Error.INCONSISTENT_GROUP_PROTOCOL)
         ):
-            self.run.report(
-                EMPTY_GROUPS_TAKE_ANY_MEMBER.violated(
-                    f"its first member gets {response.error.name}", Place(group=group_id)
-                )
-            )
+            self.run.report(rule.violated(f"its first member gets {response.error.name}", Place(group=group_id)))
 
     @listener
     def finish_request(self, _broker: int, _request_id: RequestId) -> None:
@@ -93,6 +89,6 @@ class Membership(Check):
         group = group_of(coordinator, request.group_id)
         if not isinstance(group, ClassicGroupState):
             return
-        if MEMBERS_LEAVE_AT_ONCE.fails_if(request.member_id in group.members or waits_for_nobody(group)):
+        if rule := MEMBERS_LEAVE_AT_ONCE.fails_if(request.member_id in group.members or waits_for_nobody(group)):
             problem = f"member {request.member_id} has left, and it is {group.phase.name} with {sorted(group.members)}"
-            self.run.report(MEMBERS_LEAVE_AT_ONCE.violated(problem, Place(group=request.group_id)))
+            self.run.report(rule.violated(problem, Place(group=request.group_id)))

@@ -52,8 +52,8 @@ class Revocations(GroupObserver):
     @listener
     def send(self, consumer: GroupMember, _number: int, request: Request) -> None:
         is_eager_join = consumer.settings.protocol is Protocol.EAGER and isinstance(request, JoinGroupRequest)
-        if is_eager_join and EAGER_MEMBERS_REVOKE_ALL.fails_if(owned := consumer.state().owned):
-            self.report(EAGER_MEMBERS_REVOKE_ALL, consumer, "it joins, and keeps", owned)
+        if is_eager_join and (rule := EAGER_MEMBERS_REVOKE_ALL.fails_if(owned := consumer.state().owned)):
+            self.report(rule, consumer, "it joins, and keeps", owned)
 
     @listener
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:

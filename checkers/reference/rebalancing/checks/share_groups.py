@@ -87,9 +87,9 @@ class ShareGroups(Check):
             for group_id in self.run.system.share_members:
                 share = service.shares.get((group_id, partition)) if service else None
                 start = share.state().start_offset if share else 0
-                if SHARE_GROUPS_FINISH.fails_if(share is None or start < log_tracker.ends[partition]):
+                if rule := SHARE_GROUPS_FINISH.fails_if(share is None or start < log_tracker.ends[partition]):
                     problem = f"it stays at offset {start} of {log_tracker.ends[partition]}"
-                    return SHARE_GROUPS_FINISH.violated(problem, replace(log_tracker.places[partition], group=group_id))
+                    return rule.violated(problem, replace(log_tracker.places[partition], group=group_id))
         return None
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
@@ -125,20 +125,22 @@ def find_violations(reported: Sequence[Shared], log_tracker: LogTracker, *, is_d
                 accepted.add((key, record.offset))
             elif what == "confirmed":
                 confirmed.setdefault((key, record.offset), []).append((index, epoch))
-            elif request.partition in log_tracker.topics and ACQUIRED_RECORDS_ARE_COMMITTED.fails_if(
-                values.get((request.partition, record.offset)) != record.value
+            elif request.partition in log_tracker.topics and (
+                rule := ACQUIRED_RECORDS_ARE_COMMITTED.fails_if(
+                    values.get((request.partition, record.offset)) != record.value
+                )
             ):
                 yield violated(
-                    ACQUIRED_RECORDS_ARE_COMMITTED,
+                    rule,
                     key,
                     record.offset,
                     "was delivered with a record that is not committed there",
                 )
-            elif ACKNOWLEDGEMENTS_ARE_FINAL.fails_if(
+            elif rule := ACKNOWLEDGEMENTS_ARE_FINAL.fails_if(
                 was_confirmed(confirmed.get((key, record.offset), ()), request_index, epoch)
             ):
                 yield violated(
-                    ACKNOWLEDGEMENTS_ARE_FINAL,
+                    rule,
                     key,
                     record.offset,
                     "was delivered again after its acknowledgement was confirmed",
@@ -161,5 +163,5 @@ def find_skipped(
         end = log_tracker.ends[partition]
         offsets = (record.offset for record in required if record.offset >= start)
         skipped = [end] if start > end else [offset for offset in offsets if (key, offset) not in accepted]
-        if SHARE_GROUPS_SKIP_NO_RECORD.fails_if(skipped, log_tracker.broken_in(partition)):
-            yield violation_at(log_tracker, SHARE_GROUPS_SKIP_NO_RECORD, key, skipped[0], "was skipped")
+        if rule := SHARE_GROUPS_SKIP_NO_RECORD.fails_if(skipped, log_tracker.broken_in(partition)):
+            yield violation_at(log_tracker, rule, key, skipped[0], "was skipped")

@@ -83,10 +83,8 @@ class ShareRules:
         """A coordinator has what its log says, whether that is committed or not."""
         in_log = self.states.at(log, log.replica.log.state().end_offset)
         in_memory = {key: Stored(*structs.astuple(state)) for key, state in coordinator.state().states.items()}
-        if (in_memory or in_log) and SHARE_STATES_MATCH_THE_LOG.fails_if(in_memory != in_log):
-            self.report(
-                SHARE_STATES_MATCH_THE_LOG, f"a share coordinator has {in_memory} in memory, and {in_log} in its log"
-            )
+        if (in_memory or in_log) and (rule := SHARE_STATES_MATCH_THE_LOG.fails_if(in_memory != in_log)):
+            self.report(rule, f"a share coordinator has {in_memory} in memory, and {in_log} in its log")
 
     def store(self, call: Call[ShareGroupStateRequest]) -> None:
         """A request is stored only if its leader is not fenced."""
@@ -95,12 +93,12 @@ class ShareRules:
         assert log is not None
         if call.end > call.end_before:
             old = self.states.at(log, call.end_before).get(key_of(request), Stored())
-            if FORMER_LEADERS_ARE_FENCED.fails_if(request.leader_epoch < old.leader_epoch):
-                self.report(FORMER_LEADERS_ARE_FENCED, "a share coordinator serves a former leader")
-            elif SHARE_STATES_MATCH_THE_LOG.fails_if(
+            if rule := FORMER_LEADERS_ARE_FENCED.fails_if(request.leader_epoch < old.leader_epoch):
+                self.report(rule, "a share coordinator serves a former leader")
+            elif rule := SHARE_STATES_MATCH_THE_LOG.fails_if(
                 self.states.at(log, call.end).get(key_of(request)) != old.after(request)
             ):
-                self.report(SHARE_STATES_MATCH_THE_LOG, "a share coordinator writes a state that does not follow")
+                self.report(rule, "a share coordinator writes a state that does not follow")
 
     def check_read_state(self, call: Call[ShareGroupStateRequest], response: protocol.ShareGroupStateResponse) -> None:
         """A response has the state that its request has written, once that is committed."""
@@ -110,10 +108,10 @@ class ShareRules:
             return
         reported = Stored(request.leader_epoch, response.start_offset, response.acknowledged)
         is_committed = call.end_before < call.end <= log.replica.state().high_watermark
-        if SHARE_RESPONSES_FOLLOW_COMMITS.fails_if(
+        if rule := SHARE_RESPONSES_FOLLOW_COMMITS.fails_if(
             not is_committed or self.states.at(log, call.end).get(key_of(request)) != reported
         ):
-            self.report(SHARE_RESPONSES_FOLLOW_COMMITS, "a share coordinator tells a state that is not committed")
+            self.report(rule, "a share coordinator tells a state that is not committed")
 
     def acquire(self, call: Call[protocol.ShareFetchRequest], response: ShareResponse) -> None:
         """A member gets the batches with its offsets, but for those that its group may not see."""
@@ -131,5 +129,5 @@ class ShareRules:
         hidden = {batch.data for batch in held if producers and producers.is_aborted(batch.header)} & with_records
         required = with_records - hidden
         allowed = {batch.data for batch in held} - hidden
-        if MEMBERS_GET_THEIR_BATCHES.fails_if(not required <= set(response.batches) <= allowed):
-            self.report(MEMBERS_GET_THEIR_BATCHES, "a member gets other batches than it has acquired")
+        if rule := MEMBERS_GET_THEIR_BATCHES.fails_if(not required <= set(response.batches) <= allowed):
+            self.report(rule, "a member gets other batches than it has acquired")

@@ -104,10 +104,10 @@ class Replicas(Check):
         if not log.batch_count or log.end_offset <= max(log.intact_offset, leader.log.state().intact_offset):
             return
         epoch, end_offset = leader.log.end_of_epoch(log.last_epoch)
-        if FOLLOWERS_HAVE_A_PREFIX.fails_if(epoch != log.last_epoch or end_offset < log.end_offset):
+        if rule := FOLLOWERS_HAVE_A_PREFIX.fails_if(epoch != log.last_epoch or end_offset < log.end_offset):
             record = f"offset {log.end_offset - 1} of epoch {log.last_epoch}"
             self.report(
-                FOLLOWERS_HAVE_A_PREFIX,
+                rule,
                 follower,
                 f"it keeps {record}, which its leader, broker {leader.number}, does not have",
             )
@@ -116,9 +116,9 @@ class Replicas(Check):
         term = leader.partition, leader.number, state.known.leader_epoch
         earlier = self.high_watermarks.get(term, 0)
         self.high_watermarks[term] = state.high_watermark
-        if earlier and HIGH_WATERMARK_NEVER_REGRESSES.fails_if(state.high_watermark < earlier):
+        if earlier and (rule := HIGH_WATERMARK_NEVER_REGRESSES.fails_if(state.high_watermark < earlier)):
             self.report(
-                HIGH_WATERMARK_NEVER_REGRESSES,
+                rule,
                 leader,
                 f"its high watermark has gone back from {earlier} to {state.high_watermark}",
             )
@@ -130,10 +130,8 @@ class Replicas(Check):
         exposed = 0 if state.leader is None else partition.replicas[state.leader].state().high_watermark
         for member in sorted(state.isr):
             replica = partition.replicas[member]
-            if UNCLEAN_LEADERS_HAVE_A_TRUE_ISR.fails_if(replica.log.state().end_offset < exposed):
-                self.report(
-                    UNCLEAN_LEADERS_HAVE_A_TRUE_ISR, replica, f"it is in the ISR, and lacks offset {exposed - 1}"
-                )
+            if rule := UNCLEAN_LEADERS_HAVE_A_TRUE_ISR.fails_if(replica.log.state().end_offset < exposed):
+                self.report(rule, replica, f"it is in the ISR, and lacks offset {exposed - 1}")
 
     @listener
     def delete_partition(self, partition: Partition) -> None:
@@ -155,9 +153,9 @@ class Replicas(Check):
 
     def check_fencing(self, partition: Partition, fenced_brokers: frozenset[int]) -> None:
         fenced = partition.state().newest.isr & fenced_brokers
-        if FENCED_BROKERS_ARE_NOT_IN_SYNC.fails_if(fenced):
+        if rule := FENCED_BROKERS_ARE_NOT_IN_SYNC.fails_if(fenced):
             self.report(
-                FENCED_BROKERS_ARE_NOT_IN_SYNC,
+                rule,
                 partition.replicas[min(fenced)],
                 "it is fenced, and the high watermark waits for it",
             )
@@ -168,10 +166,8 @@ class Replicas(Check):
                 self.check_high_watermark(replica, state)
                 epoch = state.known.leader_epoch
                 first = self.leaders.setdefault((partition.id, epoch), replica.number)
-                if ONE_LEADER_IN_EACH_EPOCH.fails_if(first != replica.number):
-                    self.report(
-                        ONE_LEADER_IN_EACH_EPOCH, replica, f"it leads in epoch {epoch}, and so has broker {first}"
-                    )
+                if rule := ONE_LEADER_IN_EACH_EPOCH.fails_if(first != replica.number):
+                    self.report(rule, replica, f"it leads in epoch {epoch}, and so has broker {first}")
 
     def check_members(self, partition: Partition, isr: frozenset[int]) -> None:
         for member in sorted(isr):
@@ -211,8 +207,8 @@ class Replicas(Check):
         end_offset = min(one.state().high_watermark, other.state().high_watermark)
         count = one.log.count_before(end_offset)
         logs = one.log.all_batches(), other.log.all_batches()
-        if count and LOGS_MATCH.fails_if(logs[0][:count] != logs[1][:count]):
-            self.report(LOGS_MATCH, one, f"it has other batches than broker {other.number} before offset {end_offset}")
+        if count and (rule := LOGS_MATCH.fails_if(logs[0][:count] != logs[1][:count])):
+            self.report(rule, one, f"it has other batches than broker {other.number} before offset {end_offset}")
         # After the first batches that differ, two logs have no offset in the same leader epoch.
         pairs = enumerate(zip(*logs, strict=False))
         first = next((index for index, (own, others) in pairs if own is not others and own != others), None)
@@ -222,10 +218,10 @@ class Replicas(Check):
         own_rest, other_rest = (
             {(batch.header.base_offset, batch.header.leader_epoch) for batch in batches[first:]} for batches in logs
         )
-        if EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES.fails_if(own_rest & other_rest):
+        if rule := EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES.fails_if(own_rest & other_rest):
             offset, epoch = min(own_rest & other_rest)
             problem = f"it shares offset {offset} of epoch {epoch} with broker {other.number}, but not all up to there"
-            self.report(EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES, one, problem)
+            self.report(rule, one, problem)
 
     def report(self, rule: Property, replica: Replica, problem: str) -> None:
         self.run.report(self.violation_of(rule, replica, problem))

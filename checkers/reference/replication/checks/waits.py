@@ -126,10 +126,10 @@ class Waits(Check):
             if (
                 pending is not None
                 and follower not in pending.isr
-                and FOLLOWERS_GET_THEIR_TIME.fails_if(now - last.caught_up_ms <= lag_ms)
+                and (rule := FOLLOWERS_GET_THEIR_TIME.fails_if(now - last.caught_up_ms <= lag_ms))
             ):
                 self.report(
-                    FOLLOWERS_GET_THEIR_TIME,
+                    rule,
                     leader,
                     f"it drops broker {follower} after {now - last.caught_up_ms} of {lag_ms} ms",
                 )
@@ -137,10 +137,14 @@ class Waits(Check):
             if (
                 pending is None
                 and is_silent
-                and FOLLOWERS_GET_THEIR_TIME.fails_if(leader.progress_of(follower).last_caught_up_ms <= last.fetched_ms)
+                and (
+                    rule := FOLLOWERS_GET_THEIR_TIME.fails_if(
+                        leader.progress_of(follower).last_caught_up_ms <= last.fetched_ms
+                    )
+                )
             ):
                 self.report(
-                    FOLLOWERS_GET_THEIR_TIME,
+                    rule,
                     leader,
                     f"it keeps broker {follower}, which has not fetched for {now - last.fetched_ms} ms",
                 )
@@ -172,9 +176,9 @@ class Waits(Check):
         else:
             return
         waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - arrived_ms
-        if is_idle and REQUESTS_GET_THEIR_TIME.fails_if(limit_ms > 0 and waited_ms < limit_ms):
+        if is_idle and (rule := REQUESTS_GET_THEIR_TIME.fails_if(limit_ms > 0 and waited_ms < limit_ms)):
             problem = f"it responds without news after {waited_ms} of {limit_ms} ms"
-            self.run.report(REQUESTS_GET_THEIR_TIME.violated(problem, Place(member=f"broker {broker}")))
+            self.run.report(rule.violated(problem, Place(member=f"broker {broker}")))
 
     @listener
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
@@ -189,10 +193,10 @@ class Waits(Check):
         for replica in self.run.cluster.brokers[broker].replicas.values():
             if not (state := replica.state()).leads:
                 continue
-            if NOTHING_DUE_WAITS.fails_if(replica.log.read(state.high_watermark, 1, replica.next_high_watermark())):
-                self.report(
-                    NOTHING_DUE_WAITS, replica, f"the ISR has offset {state.high_watermark}, which is not committed"
-                )
+            if rule := NOTHING_DUE_WAITS.fails_if(
+                replica.log.read(state.high_watermark, 1, replica.next_high_watermark())
+            ):
+                self.report(rule, replica, f"the ISR has offset {state.high_watermark}, which is not committed")
             partition = self.run.cluster.partitions[replica.partition]
             end = replica.log.state().end_offset
             for follower in partition.replicas:
@@ -200,9 +204,9 @@ class Waits(Check):
                 if (
                     isinstance(fetch, ParkedFetch)
                     and fetch.leader == broker
-                    and NOTHING_DUE_WAITS.fails_if(fetch.request.offset < end)
+                    and (rule := NOTHING_DUE_WAITS.fails_if(fetch.request.offset < end))
                 ):
-                    self.report(NOTHING_DUE_WAITS, replica, f"it has records for the fetch of broker {follower}")
+                    self.report(rule, replica, f"it has records for the fetch of broker {follower}")
 
     def check_parked_requests(self, broker: int) -> None:
         """The requests of clients wait only for what has not happened yet."""
@@ -213,25 +217,23 @@ class Waits(Check):
                 if request.min_bytes > 1:  # it may wait although there are records
                     continue
                 for replica, part in zip(replicas, request.partitions, strict=True):
-                    if NOTHING_DUE_WAITS.fails_if(has_news(replica, part, is_read_committed=request.is_read_committed)):
-                        self.report(
-                            NOTHING_DUE_WAITS, replica, f"it has news for the fetch of client {request_id.client}"
-                        )
+                    if rule := NOTHING_DUE_WAITS.fails_if(
+                        has_news(replica, part, is_read_committed=request.is_read_committed)
+                    ):
+                        self.report(rule, replica, f"it has news for the fetch of client {request_id.client}")
             elif isinstance(request, protocol.DeleteRecordsRequest):
                 is_decided = all(
                     not replica.state().leads or replica.low_watermark(frozenset()) == replica.log.state().start_offset
                     for replica in replicas
                 )
-                if NOTHING_DUE_WAITS.fails_if(is_decided):
+                if rule := NOTHING_DUE_WAITS.fails_if(is_decided):
                     self.report(
-                        NOTHING_DUE_WAITS,
+                        rule,
                         replicas[0],
                         f"it knows the outcome of the deletion of client {request_id.client}",
                     )
-            elif NOTHING_DUE_WAITS.fails_if(not any(map(has_uncommitted, replicas))):
-                self.report(
-                    NOTHING_DUE_WAITS, replicas[0], f"it knows the outcome of the write of client {request_id.client}"
-                )
+            elif rule := NOTHING_DUE_WAITS.fails_if(not any(map(has_uncommitted, replicas))):
+                self.report(rule, replicas[0], f"it knows the outcome of the write of client {request_id.client}")
 
 
 def is_at_the_end(

@@ -61,9 +61,9 @@ class TransactionsByHand(Check):
         return Reads(self)
 
     def pending(self, stalled: Collection[int]) -> Violation | None:
-        if TRANSACTIONS_END.fails_if(self.open, broken_by(stalled)):
+        if rule := TRANSACTIONS_END.fails_if(self.open, broken_by(stalled)):
             partition, _ = next(iter(self.open))
-            return TRANSACTIONS_END.violated("a transaction stays open", self.run.log_tracker.places[partition])
+            return rule.violated("a transaction stays open", self.run.log_tracker.places[partition])
         return None
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
@@ -71,25 +71,25 @@ class TransactionsByHand(Check):
         has_ended = is_drained and not self.open
         for partition, offset in sorted(self.read):
             is_hidden = offset not in self.run.visible_offsets[partition]
-            if has_ended and ONLY_COMMITTED_RECORDS_ARE_READ.fails_if(is_hidden, broken):
+            if has_ended and (rule := ONLY_COMMITTED_RECORDS_ARE_READ.fails_if(is_hidden, broken)):
                 found = f"a consumer has got offset {offset}, whose transaction is not committed"
-                yield ONLY_COMMITTED_RECORDS_ARE_READ.violated(found, self.run.log_tracker.places[partition])
+                yield rule.violated(found, self.run.log_tracker.places[partition])
         for sender in self.run.deployment.transactional_senders:
             for number, transaction in enumerate(sender.transactions):
                 counts = [self.visible[call] for call in transaction.sends]
                 name = f"transaction {number} of producer {sender.number}"
                 found = f"the records of {name} can be read {counts} times"
-                if COMMITS_ARE_ASKED_FOR.fails_if(any(counts) and not transaction.asks_to_commit, broken):
-                    yield COMMITS_ARE_ASKED_FOR.violated(f"{found}, and it has had no commit")
+                if rule := COMMITS_ARE_ASKED_FOR.fails_if(any(counts) and not transaction.asks_to_commit, broken):
+                    yield rule.violated(f"{found}, and it has had no commit")
                 is_whole = set(counts) <= {1}
-                if has_ended and TRANSACTIONS_ARE_ATOMIC.fails_if(any(counts) and not is_whole, broken):
-                    yield TRANSACTIONS_ARE_ATOMIC.violated(found)
+                if has_ended and (rule := TRANSACTIONS_ARE_ATOMIC.fails_if(any(counts) and not is_whole, broken)):
+                    yield rule.violated(found)
                 is_true = is_whole or not has_ended if transaction.is_committed else not any(counts)
-                if transaction.is_committed is not None and PRODUCERS_ARE_TOLD_THE_OUTCOME.fails_if(
-                    not is_true, broken
+                if transaction.is_committed is not None and (
+                    rule := PRODUCERS_ARE_TOLD_THE_OUTCOME.fails_if(not is_true, broken)
                 ):
                     told = "committed" if transaction.is_committed else "aborted"
-                    yield PRODUCERS_ARE_TOLD_THE_OUTCOME.violated(f"{found}, and its producer hears that it is {told}")
+                    yield rule.violated(f"{found}, and its producer hears that it is {told}")
 
 
 class Reads(PositionObserver):

@@ -82,16 +82,16 @@ class Markers(Check):
         for partition in partitions_of(entry.confirmed):
             key = partition, entry.current.producer_id
             needs_marker = key in self.open_transactions and partition in self.run.cluster.metadata.state().partitions
-            if CONFIRMED_MARKERS_ARE_IN_THE_LOG.fails_if(needs_marker and self.markers[key] == ending.markers[key]):
+            if rule := CONFIRMED_MARKERS_ARE_IN_THE_LOG.fails_if(
+                needs_marker and self.markers[key] == ending.markers[key]
+            ):
                 problem = f"the coordinator takes the marker of producer {key[1]} for written, and the log lacks it"
-                self.run.report(
-                    CONFIRMED_MARKERS_ARE_IN_THE_LOG.violated(problem, self.run.log_tracker.places[partition])
-                )
+                self.run.report(rule.violated(problem, self.run.log_tracker.places[partition]))
 
     def check_requested(self, service: TransactionService, entry: EntryState) -> None:
         requests = (exchange.request for exchange in service.client.exchanges.values() if exchange.done is not None)
         under_way = {request.partition for request in requests if isinstance(request, WriteTxnMarkerRequest)}
         for partition in partitions_of(entry.requested):
-            if AWAITED_MARKERS_ARE_UNDER_WAY.fails_if(partition not in under_way):
+            if rule := AWAITED_MARKERS_ARE_UNDER_WAY.fails_if(partition not in under_way):
                 problem = "the coordinator waits for a marker whose request has ended, so it never sends it again"
-                self.run.report(AWAITED_MARKERS_ARE_UNDER_WAY.violated(problem, self.run.log_tracker.places[partition]))
+                self.run.report(rule.violated(problem, self.run.log_tracker.places[partition]))

@@ -109,9 +109,9 @@ class TransactionRules:
                 is_right = entry.pending.record == last
             else:
                 is_right = current == last == committed.get(name, DEAD)
-            if TRANSACTIONS_MATCH_THE_LOG.fails_if(not is_right):
+            if rule := TRANSACTIONS_MATCH_THE_LOG.fails_if(not is_right):
                 self.report(
-                    TRANSACTIONS_MATCH_THE_LOG,
+                    rule,
                     f"transactional id {name} has {current} in memory, and {last} in its log",
                 )
 
@@ -123,16 +123,18 @@ class TransactionRules:
             return
         end_offsets = (batch.header.next_offset for batch in call.written if has_record_of(request, batch))
         states = self.transactions.committed_since(log, next(end_offsets, log.replica.state().epoch_start_offset))
-        if TRANSACTION_RESPONSES_FOLLOW_COMMITS.fails_if(
+        if rule := TRANSACTION_RESPONSES_FOLLOW_COMMITS.fails_if(
             not any(confirms(state.get(request.transactional_id, DEAD), request, response) for state in states)
         ):
             problem = f"a coordinator confirms a {type(request).__name__} that its log has not committed"
-            self.report(TRANSACTION_RESPONSES_FOLLOW_COMMITS, problem)
+            self.report(rule, problem)
 
     def send_marker(self, call: Call[protocol.WriteTxnMarkerRequest]) -> None:
         """A marker arrives only after its outcome is committed."""
-        if MARKERS_FOLLOW_COMMITS.fails_if((*call.request.producer, call.request.committed) not in self.unmarked):
-            self.report(MARKERS_FOLLOW_COMMITS, "a marker is sent before its outcome is committed")
+        if rule := MARKERS_FOLLOW_COMMITS.fails_if(
+            (*call.request.producer, call.request.committed) not in self.unmarked
+        ):
+            self.report(rule, "a marker is sent before its outcome is committed")
 
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note outcomes and markers when they are first committed."""
@@ -161,10 +163,8 @@ class TransactionRules:
             return
         producer = batch.header.producer_id, batch.header.producer_epoch
         is_added = (self.added.get(producer, 0) >> partition.id) & 1
-        if BATCHES_ARE_VERIFIED.fails_if(not is_added):
-            self.report(
-                BATCHES_ARE_VERIFIED, f"it has a batch of the producer id and epoch {producer}, which never added it"
-            )
+        if rule := BATCHES_ARE_VERIFIED.fails_if(not is_added):
+            self.report(rule, f"it has a batch of the producer id and epoch {producer}, which never added it")
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """A transaction is complete only when all of its partitions that exist have committed its marker.
@@ -181,5 +181,5 @@ class TransactionRules:
             if not old.is_ending:
                 continue
             unmarked = self.unmarked.get((old.producer_id, old.epoch, COMMITS[old.state]), old.partitions)
-            if COMPLETION_FOLLOWS_MARKERS.fails_if(any((unmarked >> number) & 1 for number in partitions)):
-                self.report(COMPLETION_FOLLOWS_MARKERS, "a transaction is complete before its markers are")
+            if rule := COMPLETION_FOLLOWS_MARKERS.fails_if(any((unmarked >> number) & 1 for number in partitions)):
+                self.report(rule, "a transaction is complete before its markers are")

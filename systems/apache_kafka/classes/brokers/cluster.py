@@ -97,8 +97,8 @@ class Cluster:
         before = self.state
         state = self.jvm.perform({"call": call, **fields})
         self.state = state
-        if NO_EXCEPTION.fails_if(state.exception):
-            raise PropertyViolated(NO_EXCEPTION.violated(f"{call} throws {state.exception}"))
+        if rule := NO_EXCEPTION.fails_if(state.exception):
+            raise PropertyViolated(rule.violated(f"{call} throws {state.exception}"))
         self.metadata[state.metadata_offset] = state.partitions
         for topic, partition in state.partitions.items():
             if partition != before.partitions.get(topic):

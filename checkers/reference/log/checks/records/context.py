@@ -35,13 +35,11 @@ class RecordContext:
         """The other rules can't read a log whose disk has failed, or that a broker lacks. It confirms nothing."""
         self.partition = partition
         replica = self.logs.cluster.brokers[broker].replicas.get(partition)
-        if replica is None and FAILED_WRITES_ARE_NOT_CONFIRMED.fails_if(not error):
-            self.report(FAILED_WRITES_ARE_NOT_CONFIRMED, "a broker without a replica confirms a write")
+        if replica is None and (rule := FAILED_WRITES_ARE_NOT_CONFIRMED.fails_if(not error)):
+            self.report(rule, "a broker without a replica confirms a write")
         elif (
             replica is not None
             and replica.log.state().failure is not None
-            and FAILED_WRITES_ARE_NOT_CONFIRMED.fails_if(not error)
+            and (rule := FAILED_WRITES_ARE_NOT_CONFIRMED.fails_if(not error))
         ):
-            self.report(
-                FAILED_WRITES_ARE_NOT_CONFIRMED, f"a broker confirms a write, although {replica.log.state().failure}"
-            )
+            self.report(rule, f"a broker confirms a write, although {replica.log.state().failure}")

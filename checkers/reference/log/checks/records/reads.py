@@ -82,15 +82,15 @@ class ReadRules:
         own_epoch = state.known.leader_epoch
         if leader_epoch not in (NO_EPOCH, own_epoch):
             expected = Error.FENCED_LEADER_EPOCH if leader_epoch < own_epoch else Error.UNKNOWN_LEADER_EPOCH
-            if OTHER_LEADER_EPOCHS_ARE_REFUSED.fails_if(error is not expected):
+            if rule := OTHER_LEADER_EPOCHS_ARE_REFUSED.fails_if(error is not expected):
                 problem = (
                     f"a broker in epoch {own_epoch} responds to a client of epoch {leader_epoch} with {error.name}"
                 )
-                self.report(OTHER_LEADER_EPOCHS_ARE_REFUSED, problem)
+                self.report(rule, problem)
         elif error and state.leads:
             is_unsure = state.high_watermark < state.epoch_start_offset
-            if REFUSALS_HAVE_CAUSES.fails_if(not (error is Error.OFFSET_NOT_AVAILABLE and is_unsure)):
-                self.report(REFUSALS_HAVE_CAUSES, f"a leader refuses a reader with {error.name}")
+            if rule := REFUSALS_HAVE_CAUSES.fails_if(not (error is Error.OFFSET_NOT_AVAILABLE and is_unsure)):
+                self.report(rule, f"a leader refuses a reader with {error.name}")
         return None if error else log
 
     def fetch(self, call: Call[protocol.FetchRequest], response: protocol.FetchResponse) -> None:
@@ -107,14 +107,16 @@ class ReadRules:
             start = log_state.start_offset
             end = log_state.end_offset
             state = replica.state()
-            if FETCHES_TELL_THE_RANGE.fails_if(
+            if rule := FETCHES_TELL_THE_RANGE.fails_if(
                 reported != (state.high_watermark, start, start <= part.fetch_offset <= end)
             ):
-                self.report(FETCHES_TELL_THE_RANGE, describe_range(replica, part, result))
+                self.report(rule, describe_range(replica, part, result))
             elif other is not None and (
-                READ_REPLICAS_ARE_IN_SYNC.fails_if(other != call.request.rack_id or other not in state.known.isr)
+                rule := READ_REPLICAS_ARE_IN_SYNC.fails_if(
+                    other != call.request.rack_id or other not in state.known.isr
+                )
             ):
-                self.report(READ_REPLICAS_ARE_IN_SYNC, "a leader names a replica that is not in sync")
+                self.report(rule, "a leader names a replica that is not in sync")
             elif other is None and not is_outside:
                 self.check_batches(log, part, result, is_read_committed=call.request.is_read_committed)
 
@@ -140,24 +142,26 @@ class ReadRules:
         is_wrongly_empty = last == 0 < len(batches) and batches[0].header.next_offset <= safe_end
         has_room = has_room_for_more(result, batches[last : last + 1], safe_end, part.partition_max_bytes)
         note_convention("a fetch has room for another batch", has_room and last < FETCH_BATCHES_MAX, usual=False)
-        if FETCHES_RETURN_THE_NEXT_BATCHES.fails_if(data or is_wrongly_empty):
+        if rule := FETCHES_RETURN_THE_NEXT_BATCHES.fails_if(data or is_wrongly_empty):
             self.report(
-                FETCHES_RETURN_THE_NEXT_BATCHES,
+                rule,
                 f"a fetch at offset {part.fetch_offset} does not return the next batches",
             )
-        elif last and FETCHES_END_AT_THE_HIGH_WATERMARK.fails_if(batches[last - 1].header.next_offset > high_watermark):
+        elif last and (
+            rule := FETCHES_END_AT_THE_HIGH_WATERMARK.fails_if(batches[last - 1].header.next_offset > high_watermark)
+        ):
             self.report(
-                FETCHES_END_AT_THE_HIGH_WATERMARK,
+                rule,
                 f"a fetch goes beyond the high watermark {high_watermark}",
             )
         elif (
             last
             and is_read_committed
-            and FETCHES_RETURN_WHAT_IS_DECIDED.fails_if(batches[last - 1].header.next_offset > end)
+            and (rule := FETCHES_RETURN_WHAT_IS_DECIDED.fails_if(batches[last - 1].header.next_offset > end))
         ):
-            self.report(FETCHES_RETURN_WHAT_IS_DECIDED, f"a fetch goes beyond the last stable offset {end}")
-        elif last > 1 and FETCHES_KEEP_THEIR_LIMIT.fails_if(len(result.records) > part.partition_max_bytes):
-            self.report(FETCHES_KEEP_THEIR_LIMIT, "a fetch returns more bytes than were asked for")
+            self.report(rule, f"a fetch goes beyond the last stable offset {end}")
+        elif last > 1 and (rule := FETCHES_KEEP_THEIR_LIMIT.fails_if(len(result.records) > part.partition_max_bytes)):
+            self.report(rule, "a fetch returns more bytes than were asked for")
         elif last and (is_read_committed or result.aborted_transactions):
             self.check_aborted(producers, [batch.header for batch in batches[:last]], result)
 
@@ -180,7 +184,7 @@ class ReadRules:
             and header.producer_id == aborted.producer_id
             and aborted.first_offset <= header.base_offset < aborted.marker_offset
         )
-        if FETCHES_NAME_ABORTED_TRANSACTIONS.fails_if(len(named) != len(reported) or not all(hidden)):
+        if rule := FETCHES_NAME_ABORTED_TRANSACTIONS.fails_if(len(named) != len(reported) or not all(hidden)):
             expected = [
                 (aborted.producer_id, aborted.first_offset)
                 for aborted in unended
@@ -189,7 +193,7 @@ class ReadRules:
             span = f"offsets {headers[0].base_offset} to {headers[-1].next_offset - 1}"
             problem = f"a fetch of {span} names the aborted (producer id, first offset) {list(reported)}"
             problem += f"; its log has {expected}"
-            self.report(FETCHES_NAME_ABORTED_TRANSACTIONS, problem)
+            self.report(rule, problem)
 
     def find_offsets(
         self,
@@ -204,16 +208,16 @@ class ReadRules:
             leads = log.replica.state().leads
             if isinstance(query, protocol.OffsetQuery):
                 expected = offset_for_time(log.replica, query.timestamp) if leads else None
-                if OFFSETS_ARE_CURRENT.fails_if((result.offset, result.leader_epoch) != expected):
+                if rule := OFFSETS_ARE_CURRENT.fails_if((result.offset, result.leader_epoch) != expected):
                     problem = (
                         f"a broker lists offset {result.offset} of epoch {result.leader_epoch} "
                         f"for time {query.timestamp}"
                     )
-                    self.report(OFFSETS_ARE_CURRENT, f"{problem}; its log has {expected}")
-            elif EPOCHS_END_WHERE_TOLD.fails_if(not leads or not is_end_of_epoch(log, query.leader_epoch, result)):
-                self.report(
-                    EPOCHS_END_WHERE_TOLD, f"a broker misstates where leader epoch {query.leader_epoch} ends: {result}"
-                )
+                    self.report(rule, f"{problem}; its log has {expected}")
+            elif rule := EPOCHS_END_WHERE_TOLD.fails_if(
+                not leads or not is_end_of_epoch(log, query.leader_epoch, result)
+            ):
+                self.report(rule, f"a broker misstates where leader epoch {query.leader_epoch} ends: {result}")
 
 
 def first_undecided_offset(replica: Replica, producers: Producers) -> int:

@@ -78,9 +78,9 @@ class RemovalRules:
                 partition = self.logs.cluster.partitions[part.partition]
                 fetches = map(partition.fetch_of, partition.replicas)
                 start_offset = log.replica.log.state().start_offset
-                if DELETIONS_MOVE_THE_START.fails_if(start_offset != expected_start):
+                if rule := DELETIONS_MOVE_THE_START.fails_if(start_offset != expected_start):
                     problem = f"the log starts at {start_offset}, not at {expected_start}"
-                    self.report(DELETIONS_MOVE_THE_START, problem)
+                    self.report(rule, problem)
                 elif not expected.error:
                     is_held = any(isinstance(fetch, ParkedFetch) and fetch.leader == call.broker for fetch in fetches)
                     note_convention("whether a leader holds a fetch back after a deletion", is_held, usual=False)
@@ -110,9 +110,9 @@ class RemovalRules:
             else:
                 is_current = state.leads and result.offset == lowest
                 is_right = result.offset >= expected.offset and (is_current or not is_fresh)
-            if DELETIONS_REACH_ALL_REPLICAS.fails_if(not is_right):
+            if rule := DELETIONS_REACH_ALL_REPLICAS.fails_if(not is_right):
                 problem = f"a deletion up to {part.offset} gets {result.error.name} and offset {result.offset}"
-                self.report(DELETIONS_REACH_ALL_REPLICAS, f"{problem}; the replicas start at {lowest}")
+                self.report(rule, f"{problem}; the replicas start at {lowest}")
 
     # -- retention and compaction
 
@@ -128,18 +128,20 @@ class RemovalRules:
         start_offset = replica.log.state().start_offset
         expired = [batch.header for batch in changed if batch.header.next_offset <= start_offset]
         committed = self.logs.cluster.partitions[replica.partition].state().committed_offset
-        if ONLY_COMMITTED_RECORDS_ARE_REMOVED.fails_if(
+        if rule := ONLY_COMMITTED_RECORDS_ARE_REMOVED.fails_if(
             changed[-1].header.next_offset > (committed if replica.log.files else state.high_watermark)
         ):
-            self.report(ONLY_COMMITTED_RECORDS_ARE_REMOVED, "an uncommitted record was removed")
-        elif ONLY_OLD_RECORDS_EXPIRE.fails_if(
+            self.report(rule, "an uncommitted record was removed")
+        elif rule := ONLY_OLD_RECORDS_EXPIRE.fails_if(
             any(topic.retention_ms is None or now - header.max_timestamp <= topic.retention_ms for header in expired)
         ):
-            self.report(ONLY_OLD_RECORDS_EXPIRE, "retention has removed a record too early")
-        elif topic.min_compaction_lag_ms and YOUNG_RECORDS_STAY.fails_if(
-            any(now - batch.header.max_timestamp < topic.min_compaction_lag_ms for batch in changed[len(expired) :])
+            self.report(rule, "retention has removed a record too early")
+        elif topic.min_compaction_lag_ms and (
+            rule := YOUNG_RECORDS_STAY.fails_if(
+                any(now - batch.header.max_timestamp < topic.min_compaction_lag_ms for batch in changed[len(expired) :])
+            )
         ):
-            self.report(YOUNG_RECORDS_STAY, "compaction has changed a batch within min.compaction.lag.ms")
+            self.report(rule, "compaction has changed a batch within min.compaction.lag.ms")
         elif len(changed) > len(expired):
             self.compact(log, changed[len(expired) :], kept_by_offset)
 
@@ -166,10 +168,8 @@ class RemovalRules:
             for record in removed:
                 may_expire = topic.delete_retention_ms is not None and (header.is_control or record.value is None)
                 is_replaced = not header.is_control and latest.get(record.key, -1) > record.offset
-                if LAST_VALUES_SURVIVE.fails_if(not topic.is_compacted or not (may_expire or is_replaced)):
-                    self.report(
-                        LAST_VALUES_SURVIVE, f"compaction has removed offset {record.offset} with key {record.key!r}"
-                    )
+                if rule := LAST_VALUES_SURVIVE.fails_if(not topic.is_compacted or not (may_expire or is_replaced)):
+                    self.report(rule, f"compaction has removed offset {record.offset} with key {record.key!r}")
                 elif not is_replaced:
                     self.expire(log.replica, header, record)
 
@@ -179,10 +179,10 @@ class RemovalRules:
         newest = partition.state().newest
         others = (other for broker, other in partition.replicas.items() if broker in newest.replicas)
         needy = [other.number for other in others if needs(other.log, header, record)]
-        if REPLICAS_GET_TOMBSTONES_AND_MARKERS.fails_if(needy):
+        if rule := REPLICAS_GET_TOMBSTONES_AND_MARKERS.fails_if(needy):
             kind = "marker" if header.is_control else "tombstone"
             problem = f"compaction has removed the {kind} at offset {record.offset}, which broker {needy[0]} needs"
-            self.report(REPLICAS_GET_TOMBSTONES_AND_MARKERS, problem)
+            self.report(rule, problem)
 
 
 def needs(log: Log, header: BatchHeader, record: Record) -> bool:

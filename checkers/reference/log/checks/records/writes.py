@@ -111,20 +111,22 @@ class WriteRules:
         log = self.logs.of_leader(partition, batch) if header.producer_id >= 0 else None
         if log is None or log.whole.has_missed_batches:
             return
-        if not header.is_control and BATCHES_KEEP_THEIR_LIMIT.fails_if(len(batch.data) > bytes_max(log.replica)):
-            self.report(BATCHES_KEEP_THEIR_LIMIT, "a leader has appended more than max.message.bytes")
+        if not header.is_control and (
+            rule := BATCHES_KEEP_THEIR_LIMIT.fails_if(len(batch.data) > bytes_max(log.replica))
+        ):
+            self.report(rule, "a leader has appended more than max.message.bytes")
         verdict = self.producers.at(log, header.base_offset).verdict_on(
             header, self.logs.cluster.settings.first_sequence
         )
-        if BROKERS_REFUSE_OLD_EPOCHS.fails_if(verdict is Error.INVALID_PRODUCER_EPOCH):
-            self.report(BROKERS_REFUSE_OLD_EPOCHS, "a leader has appended a batch of a fenced producer")
+        if rule := BROKERS_REFUSE_OLD_EPOCHS.fails_if(verdict is Error.INVALID_PRODUCER_EPOCH):
+            self.report(rule, "a leader has appended a batch of a fenced producer")
         elif (
             not header.is_control
             and partition.state().newest.topic.name != OFFSETS_TOPIC
-            and BATCHES_ARE_APPENDED_IN_SEQUENCE.fails_if(verdict)
+            and (rule := BATCHES_ARE_APPENDED_IN_SEQUENCE.fails_if(verdict))
         ):
             subject = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch out of sequence"
-            self.report(BATCHES_ARE_APPENDED_IN_SEQUENCE, f"a leader has appended {subject}")
+            self.report(rule, f"a leader has appended {subject}")
 
     def check_timestamp(self, partition: Partition, batch: EncodedBatch, now: int) -> None:
         """A batch has the leader's time if and only if its topic says so. Coordinators write their own time."""
@@ -134,10 +136,10 @@ class WriteRules:
             return
         must_be_stamped = dict(leader.state().known.topic.configs).get("message.timestamp.type") == "LogAppendTime"
         is_stamped = header.timestamp_type is TimestampType.LOG_APPEND_TIME
-        if TIMESTAMPS_HAVE_THEIR_TYPE.fails_if(
+        if rule := TIMESTAMPS_HAVE_THEIR_TYPE.fails_if(
             is_stamped != must_be_stamped or (must_be_stamped and header.max_timestamp != now)
         ):
-            self.report(TIMESTAMPS_HAVE_THEIR_TYPE, "a batch lacks the timestamps that its topic asks for")
+            self.report(rule, "a batch lacks the timestamps that its topic asks for")
 
     def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
         """The result for one of several partitions may be old by now. It is checked if the broker still leads."""
@@ -183,12 +185,10 @@ class WriteRules:
             return
         producer_id, epoch = request.producer
         before = self.producers.at(log, offset)
-        if producer_id in before.open and LATE_MARKERS_ARE_REFUSED.fails_if(
-            before.latest[producer_id][-1].producer_epoch >= epoch
+        if producer_id in before.open and (
+            rule := LATE_MARKERS_ARE_REFUSED.fails_if(before.latest[producer_id][-1].producer_epoch >= epoch)
         ):
-            self.report(
-                LATE_MARKERS_ARE_REFUSED, f"the marker at offset {offset} ends a transaction of its own epoch {epoch}"
-            )
+            self.report(rule, f"the marker at offset {offset} ends a transaction of its own epoch {epoch}")
 
     def check_result(self, log: ReplicaLog, data: bytes, result: Produced, *, is_replicated: bool) -> None:
         """A refusal has its cause, and the next batch of a producer is not refused."""
@@ -196,16 +196,18 @@ class WriteRules:
         if result.error is Error.OUT_OF_ORDER_SEQUENCE_NUMBER and not log.whole.has_missed_batches:
             producers = self.producers.at(log, replica.log.state().end_offset)
             verdict = producers.verdict_on(EncodedBatch.of(data).header, self.logs.cluster.settings.first_sequence)
-            if ONLY_GAPS_ARE_REFUSED.fails_if(verdict is not result.error):
+            if rule := ONLY_GAPS_ARE_REFUSED.fails_if(verdict is not result.error):
                 subject = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
-                self.report(ONLY_GAPS_ARE_REFUSED, f"a leader refuses {subject} that leaves no gap")
+                self.report(rule, f"a leader refuses {subject} that leaves no gap")
         if result.error is Error.DUPLICATE_SEQUENCE_NUMBER and is_replicated:
             headers = (batch.header for batch in replica.log.all_batches() if is_stored_as(data, batch))
             high_watermark = replica.state().high_watermark
-            if RESPONSES_FOLLOW_COMMITS.fails_if(any(header.next_offset > high_watermark for header in headers)):
-                self.report(RESPONSES_FOLLOW_COMMITS, "a retry is confirmed before its batch is committed")
-        if result.error and REFUSALS_HAVE_CAUSES.fails_if(not self.may_refuse(replica, data, result.error)):
-            self.report(REFUSALS_HAVE_CAUSES, f"a broker refuses a batch with {result.error.name}")
+            if rule := RESPONSES_FOLLOW_COMMITS.fails_if(
+                any(header.next_offset > high_watermark for header in headers)
+            ):
+                self.report(rule, "a retry is confirmed before its batch is committed")
+        if result.error and (rule := REFUSALS_HAVE_CAUSES.fails_if(not self.may_refuse(replica, data, result.error))):
+            self.report(rule, f"a broker refuses a batch with {result.error.name}")
         if not result.error:
             self.check_acknowledged(log, data, result, is_replicated=is_replicated)
 
@@ -227,22 +229,26 @@ class WriteRules:
             self.report(
                 ACKNOWLEDGED_OFFSETS_ARE_RIGHT, f"a batch is not at its acknowledged offset {result.base_offset}"
             )
-        elif BATCHES_ARE_STORED_AS_SENT.fails_if(not is_stored_as(data, batch)):
+        elif rule := BATCHES_ARE_STORED_AS_SENT.fails_if(not is_stored_as(data, batch)):
             self.report(
-                BATCHES_ARE_STORED_AS_SENT,
+                rule,
                 f"offset {result.base_offset} has the batch's sequence numbers, but other bytes",
             )
-        elif TIMESTAMPS_HAVE_THEIR_TYPE.fails_if(result.log_append_time not in times_of(log, batch.header)):
-            self.report(TIMESTAMPS_HAVE_THEIR_TYPE, "a response misstates the timestamp of its batch")
-        elif is_replicated and RESPONSES_FOLLOW_COMMITS.fails_if(
-            not (state.leads and batch.header.next_offset <= state.high_watermark)
+        elif rule := TIMESTAMPS_HAVE_THEIR_TYPE.fails_if(result.log_append_time not in times_of(log, batch.header)):
+            self.report(rule, "a response misstates the timestamp of its batch")
+        elif is_replicated and (
+            rule := RESPONSES_FOLLOW_COMMITS.fails_if(
+                not (state.leads and batch.header.next_offset <= state.high_watermark)
+            )
         ):
             self.report(
-                RESPONSES_FOLLOW_COMMITS,
+                rule,
                 f"offset {result.base_offset} is acknowledged at high watermark {state.high_watermark}",
             )
-        elif is_replicated and ENOUGH_REPLICAS_ACKNOWLEDGE.fails_if(len(state.known.isr) < state.known.min_isr):
-            self.report(ENOUGH_REPLICAS_ACKNOWLEDGE, f"a batch is acknowledged with the ISR {sorted(state.known.isr)}")
+        elif is_replicated and (
+            rule := ENOUGH_REPLICAS_ACKNOWLEDGE.fails_if(len(state.known.isr) < state.known.min_isr)
+        ):
+            self.report(rule, f"a batch is acknowledged with the ISR {sorted(state.known.isr)}")
 
     def may_refuse(self, replica: Replica, data: bytes, error: Error) -> bool:
         """Whether an error that says that nothing was appended fits a replica and a batch."""

@@ -51,8 +51,8 @@ class Duties:
 
     def require_soon(self, *candidates: Event, within_ms: int = NEVER // 2) -> None:
         """Require that one of some events is due in time. By default any time will do, except NEVER."""
-        if ALL_THAT_WAITS_IS_WOKEN.fails_if(self.agenda.first_ms(*candidates) > self.agenda.now + within_ms):
-            ALL_THAT_WAITS_IS_WOKEN.require(holds=False, found=f"{candidates[0]} comes too late, or never")
+        if rule := ALL_THAT_WAITS_IS_WOKEN.fails_if(self.agenda.first_ms(*candidates) > self.agenda.now + within_ms):
+            rule.require(holds=False, found=f"{candidates[0]} comes too late, or never")
 
     def check_broker(self, broker: Broker) -> None:
         number = broker.number

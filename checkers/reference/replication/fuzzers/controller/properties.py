@@ -117,13 +117,13 @@ class Promise:
         broken = broken_if(partition.leader is None and not self.must_survive, assumptions.REPLICAS_SURVIVE)
         if are_excused((PARTITIONS_GET_A_LEADER, ISRS_GROW_BACK, REASSIGNMENTS_REACH_THEIR_TARGET), broken):
             return
-        if PARTITIONS_GET_A_LEADER.fails_if(partition.leader is None):
-            raise self.violation_of(PARTITIONS_GET_A_LEADER, f"{found}: {partition}")
-        if ISRS_GROW_BACK.fails_if(partition.isr != set(partition.replicas)):
-            raise self.violation_of(ISRS_GROW_BACK, f"{found}: {partition}")
-        if REASSIGNMENTS_REACH_THEIR_TARGET.fails_if(partition.adding | partition.removing):
-            raise self.violation_of(REASSIGNMENTS_REACH_THEIR_TARGET, f"{found}: {partition}")
-        if self.target is not None and REASSIGNMENTS_REACH_THEIR_TARGET.fails_if(partition.replicas != self.target):
-            raise self.violation_of(
-                REASSIGNMENTS_REACH_THEIR_TARGET, f"the partition was moved to {list(self.target)}, and has {partition}"
-            )
+        if rule := PARTITIONS_GET_A_LEADER.fails_if(partition.leader is None):
+            raise self.violation_of(rule, f"{found}: {partition}")
+        if rule := ISRS_GROW_BACK.fails_if(partition.isr != set(partition.replicas)):
+            raise self.violation_of(rule, f"{found}: {partition}")
+        if rule := REASSIGNMENTS_REACH_THEIR_TARGET.fails_if(partition.adding | partition.removing):
+            raise self.violation_of(rule, f"{found}: {partition}")
+        if self.target is not None and (
+            rule := REASSIGNMENTS_REACH_THEIR_TARGET.fails_if(partition.replicas != self.target)
+        ):
+            raise self.violation_of(rule, f"the partition was moved to {list(self.target)}, and has {partition}")

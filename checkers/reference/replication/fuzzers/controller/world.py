@@ -88,10 +88,8 @@ class World:
         after = self.controller.perform(call)
         self.state = after
         self.log_step(Decision(cause, call, before, after))
-        if THE_CONTROLLER_DECIDES.fails_if(after.exception):
-            raise PropertyViolated(
-                THE_CONTROLLER_DECIDES.violated(f"{cause}, and the controller throws {after.exception}")
-            )
+        if rule := THE_CONTROLLER_DECIDES.fails_if(after.exception):
+            raise PropertyViolated(rule.violated(f"{cause}, and the controller throws {after.exception}"))
         self.follow_spec(Decided(call, before, after, self.brokers))
         has_changed = after.partitions != before.partitions or after.min_isr != before.min_isr
         if after.topic != before.topic or not after.partitions:
