@@ -99,6 +99,7 @@ class DeploymentState(Struct, frozen=True):
     parts="system cluster clients operator senders consumers processors supervisor share_members applications "
     "transactional_senders effects responses seen shared",
     operations="perform",
+    for_tools="send_responses",
 )
 class Deployment:
     """A cluster and its clients. See `Shell`."""

@@ -135,7 +135,9 @@ class MetadataState(Struct, frozen=True):
 
 
 @interface(
-    queries="copy is_deleted topic partitions_at partitions_of fenced_brokers", operations="replay drop_disabled_elr"
+    queries="copy is_deleted topic partitions_at partitions_of fenced_brokers",
+    operations="replay drop_disabled_elr",
+    for_tools="broker_epochs fenced partitions topics",
 )
 @dataclass(slots=True)
 class Metadata:

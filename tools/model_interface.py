@@ -33,6 +33,7 @@ OUTSIDERS: Final = re.compile(r"(^|/)(checkers/(?!(prove|assignors)/proofs/)|sys
 """The proofs of the model's code are about its inside."""
 OPEN_MODULES: Final = re.compile(r"logproof\.model\.((declarations|theory)\..*|(.*\.)?(protocol|messages|\w*events))")
 """All their names may be imported, so they need no `__all__`."""
+TOOLS: Final = re.compile(r"(^|/)systems/")
 JUDGES: Final = re.compile(r"/checkers/(reference/(\w+/)?(mapping|checks|end_to_end)|simulator/story)/")
 
 
@@ -58,6 +59,9 @@ def problem_of(component: TypeInfo, name: str, path: str, *, is_assigned: bool) 
     if owner is None or not owner.fullname.startswith(MODEL) or is_open(owner) or name == "state":
         return None
     kinds = {base.metadata.get("interface", {}).get(name) for base in component.mro} - {None}
+    if "for_tools" in kinds and TOOLS.search(path):
+        return None
+    kinds.discard("for_tools")
     if is_assigned and name != "observer":
         return f"{owner.name}.{name} is assigned outside the model; call an operation"
     if not kinds:

@@ -32,7 +32,8 @@ def implementations(component: type, operation: str) -> Iterator[str]:
     is_abstract = is_protocol(component) or getattr(method, "__isabstractmethod__", False)
     if not is_abstract and (name := name_in_model(unwrap(method).__code__)) is not None:
         yield name
-    for subclass in component.__subclasses__():
+    subclasses: list[type] = component.__subclasses__()
+    for subclass in subclasses:
         if subclass in OPERATIONS or not is_protocol(component):
             yield from implementations(subclass, operation)
 

@@ -67,7 +67,7 @@ class NetworkState(Struct, frozen=True):
     broker_cursor: int
 
 
-@interface(parts="number brokers metadata_max_age_ms metadata exchanges", operations="run")
+@interface(parts="number brokers metadata_max_age_ms metadata exchanges", operations="run", for_tools="in_order")
 class NetworkClient:
     """A client as a node. The methods that take `now` last are those of the `ClientEvent`s."""
 

@@ -127,7 +127,7 @@ class Reader(Consumer):
         self.shared.seen.clear()
 
 
-@interface(parts="transactional_id producer", queries="is_running")
+@interface(parts="transactional_id producer", queries="is_running", for_tools="attempt")
 class Processor(Consumer):
     """An application with a consumer and a transactional producer."""
 

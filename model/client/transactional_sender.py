@@ -83,7 +83,7 @@ def usual_sender_settings(settings: TransactionSettings) -> ProducerSettings:
     )
 
 
-@interface(parts="transactional_id transactions results has_restarted")
+@interface(parts="transactional_id transactions results has_restarted", for_tools="settings")
 class TransactionalSender(NetworkClient):
     """An application whose producer has a transactional id. Each call has a number, and gets an entry in `results`."""
 

@@ -78,7 +78,9 @@ class BrokerState(Struct, frozen=True):
 
 
 @interface(
-    parts="number settings metadata storage replicas records groups transactions shares forwarded", queries="partition"
+    parts="number settings metadata storage replicas records groups transactions shares forwarded",
+    queries="partition",
+    for_tools="metadata_offset",
 )
 class Broker:
     """One broker. The methods that take `now` last are those of the `BrokerEvent`s."""

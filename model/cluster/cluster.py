@@ -70,6 +70,7 @@ class ClusterState(Struct, frozen=True):
     parts="settings brokers partitions metadata controllers effects responses",
     queries="decisions partitions_of offsets_partition active_coordinator",
     operations="perform handle restart alter_partition read_metadata use_one_controller elect fence unfence",
+    for_tools="context log",
 )
 class Cluster:
     """Brokers and controllers. The methods that take `now` last are those of the `ClusterEvent`s."""

@@ -62,6 +62,7 @@ class ControllerState(Struct, frozen=True):
     parts="metadata switches",
     operations="create_topic delete_topic create_partitions alter_configs switch_elr elect elect_on_request fence "
     "unfence register fail_disk reassign alter_partition forget_indexes",
+    for_tools="are_brokers",
 )
 @dataclass(slots=True)
 class Controller:

@@ -46,6 +46,7 @@ def partition_of_group(metadata: Metadata, group_id: str) -> PartitionId | None:
     return partition_of_key(metadata, OFFSETS_TOPIC, group_id)
 
 
+@interface(for_tools="coordinator")
 @dataclass(slots=True)
 class CoordinatorContext:
     """What a broker has as the coordinator of one partition."""
@@ -57,7 +58,7 @@ class CoordinatorContext:
     """Whether the coordinator has yet to hear that the high watermark has moved."""
 
 
-@interface(queries="coordinator_of coordinators")
+@interface(queries="coordinator_of coordinators", for_tools="contexts")
 class GroupService:
     """What a broker does for groups. The methods that take `now` last are those of the `CoordinatorEvent`s."""
 

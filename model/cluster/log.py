@@ -66,6 +66,7 @@ class LogState(Struct, frozen=True):
     parts="producers files",
     queries="read all_batches last_batches count_before end_of_epoch all_epochs last_stable_offset committed_only",
     operations="append truncate start_at keep_producers reload_producers",
+    for_tools="batches end_offset start_offset",
 )
 class Log:
     """The log of one replica."""

@@ -64,6 +64,7 @@ class LogObserver(ReplicaObserver):
         """A leader without a pending request has looked for followers that lag."""
 
 
+@interface(for_tools="check_records fetch_batches_max")
 class ClusterContext:
     """What all partitions and brokers of a cluster share."""
 
@@ -119,6 +120,7 @@ class ReplicationState(Struct, frozen=True):
     queries="leader_in in_epoch history fetch_of request_of pending_request registration_of",
     operations="produce append delete_records take_refusal",
     setup="join_steps",
+    for_tools="fetches is_deleted newest states",
 )
 class Partition:
     """The replicas of a partition, and what is under way between them."""

@@ -85,6 +85,7 @@ class ReplicaState(Struct, frozen=True):
 @interface(
     parts="partition number settings log producers",
     queries="last_stable_offset progress_of accepts_acks_all next_high_watermark low_watermark is_caught_up",
+    for_tools="high_watermark known leads",
 )
 class Replica:
     """One replica: its log, what it knows of producers and, as the leader, of its followers."""

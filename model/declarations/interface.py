@@ -19,7 +19,7 @@ class MissingOperation(TypeError):
 
 
 def interface[Class: type](
-    *, parts: str = "", queries: str = "", operations: str = "", setup: str = ""
+    *, parts: str = "", queries: str = "", operations: str = "", setup: str = "", for_tools: str = ""
 ) -> Callable[[Class], Class]:
     """Declare what a component offers besides `state()`. Each argument is a list of names with spaces between them.
 
@@ -28,7 +28,10 @@ def interface[Class: type](
     `operations` are the methods with which the simulator and the fuzzers drive it. No judge calls them. Each is a
     goal of the runs, so some fuzzer must call it.
     `setup` has the methods that only prepare it for one special check. No judge calls them, and they are no goals.
+    `for_tools` has the further members that only the outer tools in `systems/` use. The served cluster is built on the
+    model, and answers requests from its present state.
     """
+    del for_tools  # only mypy reads it
 
     def declare(component: Class) -> Class:
         for name in f"{queries} {operations} {setup}".split():

@@ -38,7 +38,7 @@ from logproof.model.protocol import (
 __all__ = ["ClassicGroup"]
 
 
-@interface(queries="fetch_error", operations="handle commit_error")
+@interface(queries="fetch_error", operations="handle commit_error", for_tools="identity_error member_of")
 class ClassicGroup(Generations):
     """One group, and the requests of its members."""
 

@@ -120,6 +120,7 @@ class ConsumerGroupState(Struct, frozen=True):
     parts="settings outbox topics",
     queries="next_deadline fetch_error",
     operations="handle commit_error check_time replay start",
+    for_tools="epoch is_empty is_unknown members target target_epoch",
 )
 @dataclass
 class ConsumerGroup:

@@ -126,7 +126,7 @@ class HostedGroupState(Struct, frozen=True):
     expiry_check_ms: int
 
 
-@interface(parts="settings group outbox", queries="next_deadline")
+@interface(parts="settings group outbox", queries="next_deadline", for_tools="offsets")
 class HostedGroup:
     """A group with its offsets."""
 
@@ -318,6 +318,7 @@ class CoordinatorState(Struct, frozen=True):
     queries="next_deadline staged_partitions",
     operations="configure load handle end_transaction notice_high_watermark commit check_time "
     "check_offsets_soon take_responses refuse_pending",
+    for_tools="is_active",
 )
 class Coordinator:
     """The state of some groups, for one leader epoch of their log."""

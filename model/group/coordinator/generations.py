@@ -50,6 +50,7 @@ class State(Enum):
     STABLE = auto()
 
 
+@interface(for_tools="assignment instance join owned sync timeouts_ms topics")
 @dataclass(slots=True)
 class Member:
     """A member as its coordinator knows it."""
@@ -139,7 +140,12 @@ class ClassicGroupObserver(Hooks):
         """A new coordinator has read the log."""
 
 
-@interface(parts="settings outbox", queries="next_deadline", operations="check_time replay start")
+@interface(
+    parts="settings outbox",
+    queries="next_deadline",
+    operations="check_time replay start",
+    for_tools="expected generation is_empty leader members phase",
+)
 @dataclass
 class Generations:
     """One group. Its outbox has the records and responses of the last event."""

@@ -12,6 +12,7 @@ from itertools import repeat
 
 from msgspec import Struct
 
+from logproof.model.declarations.interface import interface
 from logproof.model.group.coordinator.records import CommittedOffset, Key, Kind, Record
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.protocol import NO_OFFSET, Error, OffsetCommitRequest, OffsetFetchResponse, PartitionOffset
@@ -28,6 +29,7 @@ class PendingCommit(Struct, frozen=True):
     text: str
 
 
+@interface(for_tools="committed latest")
 class Offsets:
     """The offsets as the log has them, and those that followers have yet to copy."""
 

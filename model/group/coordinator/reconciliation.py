@@ -9,12 +9,14 @@ Left out: changed subscriptions.
 
 from dataclasses import dataclass, field
 
+from logproof.model.declarations.interface import interface
 from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet, partitions_of
 
 __all__ = ["Member"]
 
 
+@interface(for_tools="assigned epoch instance pending_revocation rebalance_timeout_ms since topics")
 @dataclass(slots=True)
 class Member:
     """A member as its coordinator knows it."""

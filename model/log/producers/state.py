@@ -123,7 +123,7 @@ class KnownProducers(Struct, frozen=True):
     ongoing: Mapping[int, int]
 
 
-@interface(queries="validate")
+@interface(queries="validate", for_tools="entries")
 @dataclass(slots=True)
 class ProducerStates:
     """The state of all producers of a partition, and its unfinished transactions."""

@@ -143,18 +143,26 @@ def test_mypy_refuses_each_kind_of_undeclared_use(tmp_path):
         "    log.files = None\n"
         "    log.truncate(log.state().end_offset)\n"
         "    log.clear(len(log.read(0, 1)))\n"
-        "    return log.ends\n"
+        "    return log.ends, log.batches\n"
     )
-    printed, _, _ = api.run(["--follow-imports=silent", f"--cache-dir={tmp_path / 'cache'}", str(judge)])
-    assert [
-        line.partition("error: ")[2].split(";")[0].removesuffix("  [undeclared]") for line in printed.splitlines()[:-1]
-    ] == [
-        "logproof.model.group.coordinator.coordinator.RETRY_MS is not declared",
-        "logproof.model.quorum.voters.CAUGHT_UP_MS is not declared",
-        "Log.files is assigned outside the model",
-        "Log.truncate is an operation, which no judge may call",
-        "Log.clear is not declared",
-        "Log.ends is not declared",
+    tool = tmp_path / "systems/tool.py"
+    tool.parent.mkdir()
+    tool.write_text(
+        "from logproof.model.cluster.log import Log\ndef serve(log: Log) -> object:\n    return log.batches, log.ends\n"
+    )
+    printed, _, _ = api.run(["--follow-imports=silent", f"--cache-dir={tmp_path / 'cache'}", str(judge), str(tool)])
+    errors = [
+        (line.partition(".py:")[0].rpartition("/")[2], line.partition("error: ")[2]) for line in printed.splitlines()
+    ]
+    assert sorted((file, error.split(";")[0].removesuffix("  [undeclared]")) for file, error in errors[:-1]) == [
+        ("judge", "Log.batches is not declared"),
+        ("judge", "Log.clear is not declared"),
+        ("judge", "Log.ends is not declared"),
+        ("judge", "Log.files is assigned outside the model"),
+        ("judge", "Log.truncate is an operation, which no judge may call"),
+        ("judge", "logproof.model.group.coordinator.coordinator.RETRY_MS is not declared"),
+        ("judge", "logproof.model.quorum.voters.CAUGHT_UP_MS is not declared"),
+        ("tool", "Log.ends is not declared"),
     ]
 
 

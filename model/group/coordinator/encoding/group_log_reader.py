@@ -36,7 +36,7 @@ def number_of[Name](names: list[Name], name: Name) -> int:
     return names.index(name)
 
 
-@interface(operations="translate")
+@interface(operations="translate", for_tools="instance")
 class GroupLogReader:
     """Translates the log of a group of Apache Kafka, and numbers its members and partitions."""
 
