@@ -23,18 +23,14 @@ from threading import Lock, Thread, get_ident
 from typing import Any, Final
 
 RECORDING: Final = "logproof.checkers.host.recording"
-PRELOADED: Final = [
-    "numpy",
-    "llvmlite.binding",
-    "msgspec",
-    "z3",
-    RECORDING,
+BEFORE_ENGINES: Final = "numpy", "llvmlite.binding", "msgspec", "z3", RECORDING
+ENGINES: Final = (
     "logproof.checkers.verify.results.runner",
     "logproof.checkers.explore.liveness.liveness",
     "logproof.checkers.explore.search.trace",
     "logproof.checkers.explore.symmetry.scalarsets",
-]
-"""What a worker has imported when it starts."""
+)
+"""What a worker has imported when it starts. A further module comes between the two, so it can watch the engines."""
 READING_EXIT_CODES: Final = Lock()
 """Held to start or join a worker. A start reads the exit codes of all processes that have ended. The fork server sends
 each only once, and `multiprocessing` gives 255 to the second of two threads that read it at the same time."""
@@ -63,7 +59,7 @@ def start_method(*preloaded: str) -> Any:
     if sys.platform != "linux":
         return multiprocessing.get_context("spawn")
     context = multiprocessing.get_context("forkserver")
-    context.set_forkserver_preload([*PRELOADED, *preloaded])
+    context.set_forkserver_preload([*BEFORE_ENGINES, *preloaded, *ENGINES])
     start_fork_server()
     return context
 

@@ -204,7 +204,7 @@ class GuaranteeCheck:
     family: str | None = None
     """Groups of one family import the same modules, so a process that is done with one may go on with the next."""
     roots: tuple[str, ...] = EVERYTHING
-    """The files or folders with its code. A change elsewhere keeps its result, unless they import or read that file."""
+    """The files or folders with its code. A change elsewhere keeps its result, unless its process uses that code."""
     is_long: bool = False
     """Whether it takes so long that it would run alone at the end, unless it starts early."""
     stage: Stage = Stage.REST

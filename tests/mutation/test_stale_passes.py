@@ -79,7 +79,9 @@ def results_for(file, source, folder):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(source_tree, "paths_by_name", lambda: paths)
         patch.setattr(source_tree, "store_copies", lambda *_: None)
-        return KeptResults(results_folder())
+        results = KeptResults(results_folder())
+    results._write = lambda *_: None  # the results stay those of the real tree
+    return results
 
 
 def try_mutants(kinds, catches, seed, checks, folder):
@@ -145,3 +147,91 @@ def test_an_edit_of_all_functions_in_a_file_repeats_only_their_users(file, repea
         function.body.append(ast.Pass())
     results = results_for(file, ast.unparse(tree).encode(), tmp_path)
     assert [name for name in (*repeated, *unchanged) if not results.find(checks[name])] == list(repeated)
+
+
+ASSIGNOR_PROOFS = "proof-range_any_group", "proof-round_robin_any_group", "proof-sticky_any_group"
+OFFSETS_FUZZER = "checkers/reference/offsets/fuzzers/group_offsets.py"
+OTHER_RUNS = "fuzz-elections-0", "fuzz-cluster-0", "scene-produce"
+
+
+def with_member(class_name, member):
+    def edit(source):
+        tree = ast.parse(source)
+        (owner,) = (node for node in tree.body if getattr(node, "name", "") == class_name)
+        owner.body += ast.parse(member).body
+        return ast.unparse(tree)
+
+    return edit
+
+
+def replacing(old, new):
+    return lambda source: source.replace(old, new, 1)
+
+
+def appending(text):
+    return lambda source: f"{source}\n{text}\n"
+
+
+@pytest.mark.parametrize(
+    ("file", "edit", "repeated", "unchanged"),
+    [
+        pytest.param(
+            "specs/catalogue/guarantees.py",
+            replacing("commits survive a fail-over", "commits outlast a fail-over"),
+            (),
+            ("group_offsets", "proof-group_offsets", "fuzz-group-offsets-0", *OTHER_RUNS),
+            id="the sentence of a clause",
+        ),
+        pytest.param(
+            "specs/catalogue/guarantees.py",
+            replacing('"OFF-1.kept"', '"OFF-1.stored"'),
+            ("group_offsets", "proof-group_offsets", "fuzz-group-offsets-0"),
+            (),
+            id="the id of a clause",
+        ),
+        pytest.param(
+            "model/protocol.py",
+            with_member("JoinGroupRequest", "further: int = 0"),
+            ("fuzz-classic-group-0", "scene-join-consumer"),
+            ASSIGNOR_PROOFS,
+            id="a field of a request",
+        ),
+        pytest.param(
+            "model/protocol.py",
+            with_member("TopicPartition", "def __lt__(self, other): return False"),
+            ASSIGNOR_PROOFS,
+            ("group_offsets",),
+            id="a class that assignors use",
+        ),
+        pytest.param(
+            OFFSETS_FUZZER,
+            appending("import math\nfrom logproof.model.protocol import Topic\nFURTHER = math.inf"),
+            (),
+            OTHER_RUNS,
+            id="an import and a constant of a fuzzer",
+        ),
+        pytest.param(
+            OFFSETS_FUZZER,
+            appending("from logproof.model.protocol import Topic\nTopic.further = 1"),
+            OTHER_RUNS[:2],
+            ASSIGNOR_PROOFS,
+            id="a patch by a fuzzer",
+        ),
+        pytest.param(
+            "checkers/simulator/known/answered_before_commit.json", appending(" "), (), OTHER_RUNS, id="a saved run"
+        ),
+    ],
+)
+def test_an_edit_outside_of_functions_repeats_only_its_users(checks, tmp_path, *, file, edit, repeated, unchanged):  # noqa: PLR0913
+    source = source_tree.paths_by_name()[file].read_text()
+    assert edit(source) != source
+    results = results_for(file, edit(source).encode(), tmp_path)
+    assert [name for name in (*repeated, *unchanged) if not results.find(checks[name])] == list(repeated)
+
+
+def test_an_edit_of_a_saved_run_repeats_a_check_that_has_replayed_it(checks, tmp_path):
+    results = KeptResults(results_folder())
+    check = checks["control-of-group_offsets"]
+    file = next(file for file in results._read(check.name).used.files if file.startswith("checkers/simulator/known/"))
+    assert results.find(check)
+    assert not results_for(file, b"{}", tmp_path).find(check)

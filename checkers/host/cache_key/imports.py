@@ -1,8 +1,8 @@
 """The files that some files of logproof import, directly or not, as their source says.
 
 To parse them all would take seconds. So any mention of a module's full name counts as an import, also in a function or
-a string. A mention too many only repeats a check. `used_modules` adds what a check has really imported; the source also
-shows what its own child processes may import.
+a string. A mention too many only repeats a check. This decides only for a process that has recorded no calls, as on
+macOS. `used_modules` has what a check has really imported.
 """
 
 import re

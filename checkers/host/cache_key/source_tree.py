@@ -1,15 +1,14 @@
 """The files of logproof on which the results of checks depend, and their version.
 
-A result depends on the files of its engine, and on the modules that these import. An edit of comments or docstrings
-keeps the version.
+An edit of comments or docstrings keeps the version. After any other edit, `impact_since` tells what it can change.
 
 To parse all files would take seconds. So a copy of each is kept from the last run, and only a file that differs from
 its copy is parsed. If the two mean the same, the file keeps the version of its copy.
 """
 
-from collections.abc import Iterable, Mapping
-from compression import zstd
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 from typing import Final
 
@@ -17,11 +16,11 @@ import msgspec
 
 from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.host.cache_key.code import PACKAGE, all_files, changed_at, folders
+from logproof.checkers.host.cache_key.earlier_trees import EarlierTrees, load_packed, store_packed
 from logproof.checkers.host.cache_key.imports import imported_files
 from logproof.checkers.host.cache_key.stale_bytecode import refuse_stale_bytecode
 from logproof.checkers.host.cache_key.syntax import mean_the_same
-from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.results.verdict import UserError
+lazy from logproof.checkers.host.cache_key.impact import Impact, Sources
 
 PARTS: Final = "checkers", "model", "specs"
 
@@ -45,19 +44,12 @@ def paths_by_name() -> dict[str, Path]:
 
 def load_copies(path: Path) -> Copies:
     """The copies in a file of the cache. A file that is missing or damaged has none."""
-    try:
-        return msgspec.msgpack.decode(zstd.decompress(path.read_bytes()), type=dict[str, Copy])
-    except OSError, zstd.ZstdError, msgspec.MsgspecError:
-        return {}
+    return load_packed(path, dict[str, Copy]) or {}
 
 
 def store_copies(path: Path, copies: Copies) -> None:
     """Write copies to the cache if that is possible. Without them, more checks are repeated."""
-    with suppress(OSError, UserError):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        parameter = zstd.CompressionParameter
-        options: dict[int, int] = {parameter.compression_level: 1, parameter.checksum_flag: 1}
-        write_atomically(path, zstd.compress(msgspec.msgpack.encode(copies), options=options), is_durable=False)
+    store_packed(path, copies)
 
 
 def versions_of(copies: Copies) -> dict[str, str]:
@@ -71,7 +63,6 @@ class SourceTree:
         paths = paths_by_name()
         self._change_times = {path: changed_at(path) for path in paths.values()}
         self._versions: dict[str, str] = {}
-        self._files_by_roots: dict[tuple[str, ...], frozenset[str]] = {}
         self.copies: dict[str, Copy] = {}
         earlier = load_copies(copies_path)
         for name, path in sorted(paths.items()):
@@ -80,7 +71,13 @@ class SourceTree:
         refuse_stale_bytecode(paths[name] for name, copy in self.copies.items() if copy != earlier.get(name))
         self.is_new = versions_of(self.copies) != versions_of(earlier)
         """Whether the code means something else than at the last run, or there was none."""
+        self.version = self.version_of(self._versions)
+        self._earlier = EarlierTrees(copies_path.parent)
+        self._is_remembered = False
+        self._impacts: dict[str, Impact | None] = {}
         if self.copies != earlier:
+            replaced = (copy for name, copy in earlier.items() if copy.version != self._versions.get(name))
+            self._earlier.sources.add({copy.version: copy.source for copy in replaced})
             store_copies(copies_path, self.copies)
 
     def _add(self, name: str, content: bytes, earlier: Copy | None) -> None:
@@ -89,13 +86,39 @@ class SourceTree:
         if name.endswith(".py"):
             self.copies[name] = Copy(content, self._versions[name])
 
-    def files_for(self, roots: tuple[str, ...]) -> frozenset[str]:
-        """The files under some roots, also those with data, and the modules that they import."""
-        if roots not in self._files_by_roots:
-            imported = imported_files(roots, {name: copy.source for name, copy in self.copies.items()})
-            names = (name for name in self._versions if name in imported or name.startswith(roots))
-            self._files_by_roots[roots] = frozenset(names)
-        return self._files_by_roots[roots]
+    def remember(self) -> None:
+        """Let later runs compare their files with these."""
+        if not self._is_remembered:
+            self._is_remembered = True
+            self._earlier.trees.add({self.version: self._versions})
+
+    def impact_since(self, version: str) -> Impact | None:
+        """The edits since an earlier version of the tree. None if the cache does not have that."""
+        if version not in self._impacts:
+            earlier = self._earlier.trees.get(version)
+            self._impacts[version] = None if earlier is None else self._compare_with(earlier)
+        return self._impacts[version]
+
+    def _compare_with(self, earlier: Mapping[str, str]) -> Impact:
+        def earlier_source(name: str) -> bytes | None:
+            return self._earlier.sources.get(earlier[name]) if name in earlier else None
+
+        changed = {name for name, _ in earlier.items() ^ self._versions.items()}
+        return Impact(self._sources, changed, earlier_source)
+
+    @cached_property
+    def _sources(self) -> Sources:
+        return Sources({name: copy.source for name, copy in self.copies.items()})
+
+    def files_under(self, roots: tuple[str, ...], gone: Iterable[str] = ()) -> set[str]:
+        """The files under some roots, also those with data. `gone` may name files that no longer exist."""
+        return {name for name in (*self._versions, *gone) if name.startswith(roots)}
+
+    def files_for(self, roots: tuple[str, ...], gone: Collection[str] = ()) -> set[str]:
+        """The files under some roots, and the modules that they import according to their source."""
+        return self.files_under(roots, gone) | imported_files(
+            roots, {**dict.fromkeys(gone, b""), **self._sources.by_file}
+        )
 
     def version_of(self, names: Iterable[str]) -> str:
         """A digest of some files."""

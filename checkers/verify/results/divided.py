@@ -67,14 +67,20 @@ def join(division: Division, parts: Sequence[Part]) -> GroupOutcome:
 
 
 def join_used_code(parts: Sequence[UsedCode]) -> UsedCode:
-    """All that any part has run or read. A file that counts as a whole for one part does so for the check."""
-    partly_used = (file for file in parts[0].functions if all(file in part.functions for part in parts))
+    """All that any part has run or read. A file that counts as a whole for one part does so for the check.
+
+    So do the checkers, since this process joins the results, and records no calls.
+    """
+    recorded = (file for file in parts[0].functions if all(file in part.functions for part in parts))
+    partly_used = (file for file in recorded if not file.startswith("checkers/"))
     functions = {file: {name for part in parts for name in part.functions[file]} for file in partly_used}
     return UsedCode(
         files=tuple(sorted({file for part in parts for file in part.files})),
         outside_versions=join_versions(part.outside_versions for part in parts),
         inputs=join_versions(part.inputs for part in parts),
         functions={file: tuple(sorted(names)) for file, names in functions.items()},
+        exposed=tuple(sorted({file for part in parts for file in part.exposed})),
+        import_ranks=parts[0].import_ranks if all(part.import_ranks == parts[0].import_ranks for part in parts) else {},
     )
 
 

@@ -1,10 +1,13 @@
 """Results of checks, kept between runs. A result is used again only for the same cache key.
 
-The cache key of a check is the function that it calls with its arguments, the versions of Python and the libraries, and
-the version of the code: the files of its engine (`GuaranteeCheck.roots`), and the modules that these import.
-The process of a check also reports the code that it has really used, wherever that is, and all else that it has read
-(`checkers.host.watched_reads`). All of it must be unchanged, except for the bodies of the functions in the model and in
-the specs that the process has not used (`checkers.host.cache_key.used_functions`).
+The cache key of a check is the function that it calls with its arguments, and the versions of Python and the libraries.
+A result also names the version of logproof that it was made with. The process of the check reports the code that it has
+really used, wherever that is, and all else that it has read (`checkers.host.watched_reads`). After an edit, a result
+stays valid only if `checkers.host.cache_key.impact` shows that the edit can't change what this process has done.
+
+The files in `GuaranteeCheck.roots` count as a whole, since another process runs them to make the check. In a folder
+there, only the bodies of unused functions may change. If the process has recorded no calls, each file counts as a whole
+that the roots or the runner may import according to their source.
 
 Only results that are as expected are used again. A check also keeps its last pass of other code, so that undoing an
 edit repeats nothing. A failure deletes each pass of the same code, and makes its check the first of the next run. A
@@ -14,29 +17,29 @@ result is not kept if a file was changed while the checks ran. `logproof verify 
 import re
 from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.checkers.host.cache_key.code import installed_versions
+from logproof.checkers.host.cache_key.earlier_trees import pack, unpack
 from logproof.checkers.host.cache_key.inputs import input_version, places
 from logproof.checkers.host.cache_key.source_tree import SourceTree
-from logproof.checkers.host.cache_key.syntax import REST_OF_MODULE
 from logproof.checkers.host.cache_key.used_functions import USED
 from logproof.checkers.host.cache_key.used_modules import file_name, outside_code, outside_version, used_files
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.watched_reads import READS
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
-from logproof.checkers.verify.results.function_versions import FunctionVersions
+lazy from logproof.checkers.host.cache_key.impact import Use
 
 COPIES: Final = "sources.zst"
 RUNNER: Final = "checkers/verify/results/runner.py"
 """Each result depends on it, and so on the code of the cache."""
-FUNCTIONS: Final = "used functions"
 LAST: Final = ".json"
 EARLIER: Final = ".earlier"
 """The endings of the two files of a check."""
@@ -63,6 +66,9 @@ class UsedCode(msgspec.Struct, frozen=True):
     """For the names of `checkers.host.cache_key.inputs`."""
     functions: dict[str, tuple[str, ...]] = {}
     """The used functions of the files in which no other function counts."""
+    exposed: tuple[str, ...] = ()
+    import_ranks: dict[str, tuple[int, int]] = {}
+    """See `Use`."""
 
 
 def used_code(roots: tuple[str, ...]) -> UsedCode:
@@ -70,10 +76,12 @@ def used_code(roots: tuple[str, ...]) -> UsedCode:
     with READS.paused():
         read_files, inputs = READS.versions()
         called_files = map(file_name, USED.called_modules())
-        files = {*used_files((*roots, RUNNER, *called_files)), *read_files}
+        imported, exposed = used_files((*roots, RUNNER, *called_files))
         outside = {name: outside_version(name) for name in set(outside_code())}
     functions = {file: names for file, names in USED.by_file().items() if file not in read_files}
-    return UsedCode(tuple(sorted(files)), outside, inputs, functions)
+    return UsedCode(
+        tuple(sorted({*imported, *read_files})), outside, inputs, functions, tuple(exposed), USED.import_ranks
+    )
 
 
 class Kept(msgspec.Struct, frozen=True):
@@ -82,7 +90,17 @@ class Kept(msgspec.Struct, frozen=True):
     cache_key: CacheKey
     outcome: CheckOutcome
     seconds: float
-    used: UsedCode
+    tree: str
+    """A version of logproof for which the result is valid."""
+    outside_versions: dict[str, str]
+    inputs: dict[str, str]
+    packed_code: bytes
+    """The `UsedCode`. It is large, and is needed only after an edit."""
+
+    @property
+    def used(self) -> UsedCode | None:
+        """None if it is damaged."""
+        return unpack(self.packed_code, UsedCode)
 
 
 class KeptResults:
@@ -90,7 +108,7 @@ class KeptResults:
 
     A stale pass would be a wrong "holds", so every doubt counts as a miss: an unreadable file, or a library or an input
     of unknown version. The files that a check uses are known only after it has run. So each result lists them, and
-    `find` computes the key again from that list. For example, a check reads a file outside its `roots`. An edit of that
+    `find` compares them with the edits. For example, a check reads a file outside its `roots`. An edit of that
     file then makes the check run again, although no import leads there.
 
     Keys are computed from logproof's files as they were when this object was created.
@@ -104,10 +122,10 @@ class KeptResults:
         """Why results could not be written or deleted."""
         self.sources = SourceTree(folder / COPIES)
         self.installed = installed_versions()
-        self._functions = FunctionVersions(self.sources.copies)
         self._outside_version = cache(outside_version)
         self._input_version = cache(input_version)
-        self._versions_of_code: dict[tuple[tuple[str, ...], bytes], dict[str, str]] = {}
+        self._change_of_code = cache(self._compare_code)
+        self._files_for = cache(self.sources.files_for)
 
     def find(self, check: GuaranteeCheck) -> CheckOutcome | None:
         """The kept result of a check, if nothing that it depends on has changed."""
@@ -115,6 +133,9 @@ class KeptResults:
             return None
         kept = self._read(check.name)
         if kept and self._is_valid(kept, check):
+            if kept.tree != self.sources.version and self._is_tree_still_there:
+                self.sources.remember()
+                self._write(check.name, LAST, replace(kept, tree=self.sources.version))  # so that it is compared once
             return kept.outcome
         earlier = self._read(check.name, EARLIER)
         if earlier is None or not self._is_valid(earlier, check):
@@ -122,18 +143,24 @@ class KeptResults:
         self._replace(check, earlier)
         return earlier.outcome
 
+    @cached_property
+    def _is_tree_still_there(self) -> bool:
+        return not self.sources.has_changed()
+
     def change_of(self, check: GuaranteeCheck) -> Change:
         """Why a check must run."""
         kept = self._read(check.name)
         if kept is None or self._is_valid(kept, check):
             return Change.NONE
-        has_other_functions = FUNCTIONS in kept.cache_key.differences(self._cache_key(check, kept.used))
-        return Change.OWN_FUNCTION if has_other_functions or kept.outcome.problem else Change.OTHER_CODE
+        if kept.outcome.problem:
+            return Change.OWN_FUNCTION
+        return min(self._change_of_code(kept.tree, kept.packed_code, check.roots), Change.OTHER_CODE)
 
     def used_functions(self, name: str) -> Mapping[str, Sequence[str]]:
-        """The functions of the model and the specs that a check has used when it last ran, by their files."""
+        """The functions that a check has used when it last ran, by their files."""
         kept = self._read(name)
-        return kept.used.functions if kept else {}
+        used = kept.used if kept else None
+        return used.functions if used else {}
 
     def seconds(self, name: str) -> float:
         """How long a check took when it last passed; 0 if it never has, or has failed since."""
@@ -143,12 +170,15 @@ class KeptResults:
     def keep(self, results: Sequence[tuple[GuaranteeCheck, CheckOutcome, float]], used: UsedCode) -> None:
         """Keep outcomes, each with its seconds, unless a file has changed meanwhile."""
         is_code_known = all(self.installed.parts.values()) and not self.sources.has_changed()
+        code = self.sources.version, used.outside_versions, used.inputs, pack(used)
+        if is_code_known:
+            self.sources.remember()
         for check, outcome, seconds in results:
             if outcome.problem is not None:
                 self._forget_passes(check, keeps_others=is_code_known)
             if is_code_known:
                 kept_outcome = outcome if outcome.problem is None else NOT_PASSED
-                self._replace(check, Kept(self._cache_key(check, used), kept_outcome, seconds, used))
+                self._replace(check, Kept(self._cache_key(check), kept_outcome, seconds, *code))
 
     def forget(self, *names: str) -> None:
         """Delete the results of some checks."""
@@ -194,27 +224,33 @@ class KeptResults:
         return self.folder / f"{digest_of([name])}{slot}"
 
     def _is_valid(self, kept: Kept, check: GuaranteeCheck) -> bool:
-        if kept.outcome.problem is not None or kept.cache_key != self._cache_key(check, kept.used):
+        if kept.outcome.problem is not None or kept.cache_key != self._cache_key(check):
             return False
-        outside = kept.used.outside_versions.items()
-        is_outside_same = all(version and version == self._outside_version(name) for name, version in outside)
-        inputs = kept.used.inputs.items()
-        return is_outside_same and all(version and version == self._input_version(name) for name, version in inputs)
+        outside = kept.outside_versions.items()
+        return (
+            all(version and version == self._outside_version(name) for name, version in outside)
+            and all(version and version == self._input_version(name) for name, version in kept.inputs.items())
+            and self._change_of_code(kept.tree, kept.packed_code, check.roots) is Change.NONE
+        )
 
-    def _cache_key(self, check: GuaranteeCheck, used: UsedCode) -> CacheKey:
-        identity = check.roots, msgspec.msgpack.encode((used.files, used.functions))
-        if identity not in self._versions_of_code:
-            self._versions_of_code[identity] = self._version_code(check.roots, used)
-        return self.installed | self._versions_of_code[identity] | {"the call": describe_call(check.run)}
+    def _cache_key(self, check: GuaranteeCheck) -> CacheKey:
+        return self.installed | {"the call": describe_call(check.run), "roots": " ".join(check.roots)}
 
-    def _version_code(self, roots: tuple[str, ...], used: UsedCode) -> dict[str, str]:
-        files = self.sources.files_for((*roots, RUNNER)).union(used.files)
-        functions = {file: names for file, names in used.functions.items() if file in files}
-        return {
-            "whole files": self.sources.version_of(files - functions.keys()),
-            "code outside of functions": self._functions.version_of(dict.fromkeys(functions, (REST_OF_MODULE,))),
-            FUNCTIONS: self._functions.version_of(functions),
-        }
+    def _compare_code(self, tree: str, packed_code: bytes, roots: tuple[str, ...]) -> Change:
+        if tree == self.sources.version:
+            return Change.NONE
+        impact, used = self.sources.impact_since(tree), unpack(packed_code, UsedCode)
+        if impact is None or used is None:
+            return Change.OTHER_CODE
+        if used.functions:
+            files = self.sources.files_under(roots, impact.files)
+        else:
+            files = self._files_for((*roots, RUNNER), frozenset(impact.files))
+        functions = {file: names for file, names in used.functions.items() if file not in roots}
+        use = Use(files.union(used.files), functions, (*used.exposed, *roots), used.import_ranks)
+        if not impact.affects(use):
+            return Change.NONE
+        return Change.OWN_FUNCTION if impact.has_edited_function(use) else Change.OTHER_CODE
 
 
 def describe_call(run: Callable[..., Any]) -> str:

@@ -85,8 +85,12 @@ def test_verify_spreads_a_long_proof_over_spare_workers(monkeypatch):
 
 
 def test_a_divided_check_depends_on_all_that_any_part_has_used():
-    first = UsedCode(("a.py",), {"x": "1"}, {"file:a": "1", "file:both": "1"}, {"a.py": ("f",), "b.py": ()})
-    second = UsedCode(("b.py",), {"y": "2"}, {"file:both": "2"}, {"a.py": ("g",)})  # it has read all of b.py
-    joined = UsedCode(("a.py", "b.py"), {"x": "1", "y": "2"}, {"file:a": "1", "file:both": ""}, {"a.py": ("f", "g")})
+    ranks = {"a.py": (0, 1)}
+    functions = {"a.py": ("f",), "b.py": (), "checkers/join.py": ()}
+    first = UsedCode(("a.py",), {"x": "1"}, {"file:a": "1", "file:both": "1"}, functions, ("c.py",), ranks)
+    functions = {"a.py": ("g",), "checkers/join.py": ()}  # it has read all of b.py
+    second = UsedCode(("b.py",), {"y": "2"}, {"file:both": "2"}, functions, (), ranks)
+    inputs = {"file:a": "1", "file:both": ""}
+    joined = UsedCode(("a.py", "b.py"), {"x": "1", "y": "2"}, inputs, {"a.py": ("f", "g")}, ("c.py",), ranks)
     assert join_used_code([first, second]) == joined
     assert all(astuple(first))  # a further field of UsedCode must be joined too

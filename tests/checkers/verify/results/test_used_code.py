@@ -1,11 +1,14 @@
 """A kept result depends on the code that its check has really run, however the check has got to that code."""
 
 import os
+import shutil
 import subprocess
 import sys
 
 import pytest
 
+from logproof.checkers.host.cache_key import prose
+from logproof.checkers.verify.results.kept_results import KeptResults
 from tests.tree import ROOT
 
 PROGRAM = """
@@ -149,3 +152,22 @@ def test_workers_run_the_code_of_their_program_also_within_a_second_checkout(tmp
 def test_the_proof_of_a_main_spec_does_not_depend_on_the_model(tmp_path):
     statement = "from logproof.checkers.prove.proofs import main_specs; main_specs.PARTITION_LOG(deep=False)"
     assert run(tmp_path, statement, preloaded="logproof.model.deployment") == ["holds", "False"]
+
+
+def test_a_check_records_the_functions_of_engines_and_the_modules_that_it_gets_by_name(tmp_path):
+    statement = (
+        "import importlib; importlib.import_module('logproof.checkers.verify.core')\n"
+        "    importlib.import_module('logproof.specs.catalogue.guarantees').CLAUSES['OFF-1.kept'].sentence"
+    )
+    records = []
+    for one in "pass", statement:
+        run(tmp_path, one, preloaded="logproof.checkers.verify.preloaded")
+        records.append(KeptResults(tmp_path / "results")._read("it").used)
+        shutil.rmtree(tmp_path / "results")
+    assert "run_one" in records[0].functions["checkers/verify/results/runner.py"]
+    assert "groups_of" not in records[0].functions["checkers/verify/results/runner.py"]
+    assert ["checkers/verify/core.py" in record.exposed for record in records] == [False, True]
+    assert [prose.PART in record.functions[prose.FILE] for record in records] == [False, True]
+    ranks = records[0].import_ranks
+    importer, imported = ranks["checkers/verify/catalogue.py"], ranks["checkers/verify/fuzzing.py"]
+    assert (importer[0] < imported[0], importer[1] > imported[1]) == (True, True)
