@@ -7,6 +7,7 @@
     working folder   the folder from which logproof is run, if the check has asked for it
     module:NAME      a module that an import did not find
     setter:...       which code in the package of a file may set a name; see `setters`
+    included specs   the name and the module of each spec that the catalogue finds
     checkout         where logproof is. It comes with each absolute path, which may have been derived from that place
     unknown:WHAT     something that nobody can look at again, such as the output of a program. It has no version
 
@@ -24,9 +25,11 @@ from typing import Final
 from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
 from logproof.checkers.host.cache_key.setters import setter_of
+lazy from logproof.specs.catalogue import MODULES
 
 CHECKOUT: Final = "checkout"
 WORKING_FOLDER: Final = "working folder"
+INCLUDED_SPECS: Final = "included specs"
 ALL_VARIABLES: Final = "variables"
 FILE_BYTES_MAX: Final = 1 << 28
 
@@ -68,6 +71,8 @@ def input_version(name: str) -> str:
         return digest_of([repr(os.environ.get(subject))])
     if kind == ALL_VARIABLES:
         return digest_of(sorted(os.environ))
+    if kind == INCLUDED_SPECS:
+        return digest_of([repr(MODULES)])
     if kind == CHECKOUT:
         return digest_of([real_folder(str(folders()[PACKAGE]))])
     return version_on_disk(kind, subject)

@@ -74,9 +74,9 @@ class UsedCode(msgspec.Struct, frozen=True):
 def used_code(roots: tuple[str, ...]) -> UsedCode:
     """What this process has run so far for the checks with some roots."""
     with READS.paused():
-        read_files, inputs = READS.versions()
         called_files = map(file_name, USED.called_modules())
         imported, exposed = used_files((*roots, RUNNER, *called_files))
+        read_files, inputs = READS.versions(set(imported))
         outside = {name: outside_version(name) for name in set(outside_code())}
     functions = {file: names for file, names in USED.by_file().items() if file not in read_files}
     return UsedCode(

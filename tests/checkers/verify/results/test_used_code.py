@@ -7,8 +7,9 @@ import sys
 
 import pytest
 
-from logproof.checkers.host.cache_key import prose
+from logproof.checkers.host.cache_key import inputs, prose
 from logproof.checkers.verify.results.kept_results import KeptResults
+from logproof.specs import catalogue
 from tests.tree import ROOT
 
 PROGRAM = """
@@ -171,3 +172,16 @@ def test_a_check_records_the_functions_of_engines_and_the_modules_that_it_gets_b
     ranks = records[0].import_ranks
     importer, imported = ranks["checkers/verify/catalogue.py"], ranks["checkers/verify/fuzzing.py"]
     assert (importer[0] < imported[0], importer[1] > imported[1]) == (True, True)
+
+
+@pytest.mark.parametrize("has_catalogue", [False, True])
+def test_what_discovery_reads_counts_only_for_its_users(tmp_path, has_catalogue, monkeypatch):
+    statement = "import logproof.checkers.prove.catalogue" if has_catalogue else "pass"
+    run(tmp_path, statement, preloaded="logproof.checkers.verify.preloaded")
+    used = KeptResults(tmp_path / "results")._read("it").used
+    assert ("listing:{logproof.checkers}/prove/proofs" in used.inputs) == has_catalogue
+    assert ("checkers/prove/proofs/quorums.py" in used.files) == has_catalogue
+    assert has_catalogue or "specs/log/log_order.py" in used.functions
+    assert used.inputs[inputs.INCLUDED_SPECS] == inputs.input_version(inputs.INCLUDED_SPECS)
+    monkeypatch.setitem(catalogue.MODULES, "further", "log.further")
+    assert used.inputs[inputs.INCLUDED_SPECS] != inputs.input_version(inputs.INCLUDED_SPECS)
