@@ -17,7 +17,12 @@ from logproof.specs.language import NONE, Bool, Expect, Int, ablation, action, b
 from logproof.specs.offsets.group_offsets.state import MAX_FAULTS, MAX_OFFSET, MEMBER, OFFSET, READING
 
 RESETS = bound(
-    "resets", 0, low=0, high=1, doc="1: retention moves the log start, and members may reset to later offsets"
+    "resets",
+    0,
+    low=0,
+    high=1,
+    doc="1: retention moves the log start, and members may reset to later offsets",
+    in_runs=1,
 )
 
 FOLLOWER_OUT_OF_RANGE_RESETS = ablation(

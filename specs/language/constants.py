@@ -23,6 +23,8 @@ from typing import NamedTuple, cast
 
 from logproof.specs.language.lookups import UnknownLookup, compared_values
 
+UNLIMITED = (1 << 30) - 1
+"""The largest number in a run that a spec follows."""
 SPECS = "logproof.specs."
 STANDARD_LIBRARY = str(Path(os.__file__).parent)
 CALL_AN_INSTANCE = "call the function of an instance instead, which logproof.specs.language.instance.at(...) gives"
@@ -180,6 +182,7 @@ class Bound(Expression):
         self.low = low
         self.high = high
         self.doc = doc
+        self.in_runs: int | None = None
         self.formerly = ""
         self.if_absent: int | None = None
         self.place = place_of_declaration()
@@ -215,17 +218,26 @@ class Bound(Expression):
 
 
 def bound(  # noqa: PLR0913 - all but two are keywords
-    name: str, default: int, *, low: int, high: int, doc: str, formerly: str = "", if_absent: int | None = None
+    name: str,
+    default: int,
+    *,
+    low: int,
+    high: int,
+    doc: str,
+    in_runs: int | None = None,
+    formerly: str = "",
+    if_absent: int | None = None,
 ) -> int:
     """Declare a bound. In spec functions it is an int; in declarations it can be part of arithmetic.
 
-    The last two are for the stored files of an included spec: an earlier name of the bound, and the value with which
-    the spec is as it was without the bound, if that is not the default.
+    The last three are for included specs. `in_runs` is the value while the spec follows a run of the reference, such as
+    1 for a switch, or `UNLIMITED` for a number that is no size of an array. Stored files may have the name `formerly`.
+    `if_absent` is the value with which the spec is as it was without the bound, if that is not the default.
     """
     declared = Bound(name, default, low, high, doc)
     if if_absent is not None:
         declared.check(if_absent)
-    declared.formerly, declared.if_absent = formerly, if_absent
+    declared.in_runs, declared.formerly, declared.if_absent = in_runs, formerly, if_absent
     return cast("int", declared)
 
 

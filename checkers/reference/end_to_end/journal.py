@@ -33,7 +33,7 @@ from logproof.specs.language.schema import MAX_VALUES
 
 SMALL: Final = offset_states.SMALL | {"max_offset": log_states.SMALL["log_size"]}
 LARGE: Final = offset_states.LARGE | {"max_offset": MAX_VALUES // len(Outcome.fields)}
-UNLIMITED: Final = offset_states.UNLIMITED | log_states.UNLIMITED | {"resets": 1}
+UNLIMITED: Final = SPEC.bounds_in_runs | log_states.UNLIMITED
 HISTORY: Final = tuple(SPEC.state.fields)
 
 

@@ -17,7 +17,7 @@ from logproof.specs.transactions.atomicity import ABORTED, COMMITTED, OPEN
 MAX_OUTPUTS = bound(
     "max_outputs", 2, low=1, high=12, doc="outputs that wait for their markers at one time", if_absent=4
 )
-SLOW_OUTPUTS = bound("slow_outputs", 0, low=0, high=1, doc="1: a log stores an output later than it is sent")
+SLOW_OUTPUTS = bound("slow_outputs", 0, low=0, high=1, doc="1: a log stores an output later than it is sent", in_runs=1)
 INPUT_TRANSACTIONS = bound("input_transactions", 0, low=0, high=1, doc="1: inputs may be written in transactions")
 
 INPUT = Int(0, MAX_OFFSET - 1)

@@ -192,6 +192,7 @@ def send_answer(o: Offsets, member: int, version: int) -> bool:
 @upholds("OFF-1")
 @step_of("environment")
 @OUTDATED_ANSWER
+@BOOKKEEPING
 @action(version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
 def former_coordinator_answer_fetch(s: State, version: int, offset: int, metadata: int) -> bool:
     """A coordinator that was replaced, and does not know it, answers with any old version, as Apache Kafka's does."""

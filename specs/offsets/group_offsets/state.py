@@ -14,9 +14,10 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.specs.language import NONE, Array, Bool, Id, Int, Maybe, Nested, Record, bound
+from logproof.specs.language.constants import UNLIMITED
 
 MEMBERS = bound("members", 2, low=1, high=60, doc="member ids")
-MAX_OFFSET = bound("max_offset", 1, low=1, high=6, doc="the end of the partition")
+MAX_OFFSET = bound("max_offset", 1, low=1, high=6, doc="the end of the partition", in_runs=UNLIMITED)
 MAX_COMMITS = bound("max_commits", 1, low=1, high=6, doc="commits that are sent")
 MAX_WRITES = bound("max_writes", 2, low=1, high=6, doc="offsets and tombstones in the coordinator's log")
 MAX_FAULTS = bound(
@@ -25,11 +26,18 @@ MAX_FAULTS = bound(
     low=0,
     high=6,
     doc="fail-overs, resets of positions, outdated answers, and requests from outside",
+    in_runs=UNLIMITED,
     formerly="max_interruptions",
 )
-MAX_TIME = bound("max_time", 0, low=0, high=6, doc="the latest time; with 0, no offset expires")
+MAX_TIME = bound("max_time", 0, low=0, high=6, doc="the latest time; with 0, no offset expires", in_runs=UNLIMITED)
 MAX_METADATA = bound(
-    "max_metadata", 0, low=0, high=3, doc="leader epochs and metadata that come with an offset", formerly="max_note"
+    "max_metadata",
+    0,
+    low=0,
+    high=3,
+    doc="leader epochs and metadata that come with an offset",
+    in_runs=UNLIMITED,
+    formerly="max_note",
 )
 WATCHED_OFFSET = bound("watched_offset", 0, low=0, high=5, doc="the record whose processing is counted")
 

@@ -16,7 +16,12 @@ MEMBERS = bound("members", 2, low=1, high=60, doc="member ids")
 PARTITIONS = bound("partitions", 2, low=1, high=60, doc="partitions that all of them subscribe to")
 MAX_GENERATION = bound("max_generation", 8, low=1, high=100_000, doc="the last generation of the group")
 MAX_DISTURBANCES = bound(
-    "max_disturbances", 1, low=0, high=1_000_000, doc="needless rejoins, expulsions of live members, and fail-overs"
+    "max_disturbances",
+    1,
+    low=0,
+    high=1_000_000,
+    doc="needless rejoins, expulsions of live members, and fail-overs",
+    in_runs=1_000_000,
 )
 INSTANCES = bound("instances", 1, low=0, high=60, doc="instance ids of static members (KIP-345)")
 NEW_LEADERS = bound(

@@ -19,17 +19,29 @@ RENUMBERED = bound("renumbered", 0, low=0, high=1, doc="1: epochs are known by t
 """The epochs 3 and 7 of a member then become 1 and 2. Only their order matters, so a search has fewer states."""
 BALANCED = bound("balanced", 0, low=0, high=1, doc="1: the members' numbers of partitions differ by at most one")
 MAX_DISTURBANCES = bound(
-    "max_disturbances", 1, low=0, high=1_000_000, doc="changed subscriptions, and members that leave or are fenced"
+    "max_disturbances",
+    1,
+    low=0,
+    high=1_000_000,
+    doc="changed subscriptions, and members that leave or are fenced",
+    in_runs=100_000,
 )
 COMMITS = bound("commits", 1, low=0, high=1, doc="1: consumers commit offsets, and the commits may be late")
 INSTANCES = bound("instances", 1, low=0, high=60, doc="instance ids of static members")
 LATE_NAMES = bound(
-    "late_names", 0, low=0, high=1, doc="1: each partition has a topic of its own, whose name consumers may learn late"
+    "late_names",
+    0,
+    low=0,
+    high=1,
+    doc="1: each partition has a topic of its own, whose name consumers may learn late",
+    in_runs=1,
 )
 DELAYS = bound(
     "delays", 1, low=0, high=1, doc="1: the coordinator may move a member in smaller steps, or not yet", if_absent=0
 )
-BATCHING = bound("batching", 0, low=0, high=1, doc="1: heartbeats are answered while the assignor waits (KIP-1263)")
+BATCHING = bound(
+    "batching", 0, low=0, high=1, doc="1: heartbeats are answered while the assignor waits (KIP-1263)", in_runs=1
+)
 SLOW_CONSUMERS = bound(
     "slow_consumers",
     0,

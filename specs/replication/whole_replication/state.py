@@ -23,26 +23,43 @@ from logproof.specs.language import NONE, Array, Bool, Id, Int, Maybe, Nested, R
 from logproof.specs.replication.replica_log import Log
 from logproof.specs.replication.whole_replication import ablations
 
+FAULTS: Final = 1 << 14
+"""How many faults of each kind a run of the reference may have."""
 REPLICAS = bound("replicas", 2, low=1, high=5, doc="replicas of the partition")
 LOG_SIZE = bound("log_size", 1, low=1, high=6, doc="records that fit a log")
 MAX_RECORDS = bound("max_records", 1, low=1, high=6, doc="records ever written")
 MAX_LEADER_EPOCH = bound("max_leader_epoch", 2, low=0, high=6, doc="the last leader epoch; the first is 0")
 MAX_PARTITION_EPOCH = bound("max_partition_epoch", 4, low=1, high=14, doc="the last partition epoch; the first is 0")
 MIN_INSYNC_REPLICAS = bound("min_insync_replicas", 1, low=1, high=5, doc="min.insync.replicas of the topic")
-MAX_FENCES = bound("max_fences", 2, low=0, high=6, doc="how often the controller fences a broker")
-MAX_LOSSY_RESTARTS = bound("max_lossy_restarts", 1, low=0, high=3, doc="unclean restarts, which may lose records")
-MAX_CLEAN_RESTARTS = bound("max_clean_restarts", 1, low=0, high=3, doc="clean restarts, which lose nothing")
+MAX_FENCES = bound("max_fences", 2, low=0, high=6, doc="how often the controller fences a broker", in_runs=FAULTS)
+MAX_LOSSY_RESTARTS = bound(
+    "max_lossy_restarts", 1, low=0, high=3, doc="unclean restarts, which may lose records", in_runs=FAULTS
+)
+MAX_CLEAN_RESTARTS = bound(
+    "max_clean_restarts", 1, low=0, high=3, doc="clean restarts, which lose nothing", in_runs=FAULTS // 2
+)
 MAX_REASSIGNMENTS = bound(
-    "max_reassignments", 1, low=0, high=3, doc="reassignments that remove a follower and add it again, empty"
+    "max_reassignments",
+    1,
+    low=0,
+    high=3,
+    doc="reassignments that remove a follower and add it again, empty",
+    in_runs=FAULTS,
 )
 FETCH_SIZE = bound("fetch_size", 1, low=1, high=6, doc="records that fit a fetch response")
 PARKED_FETCHES = bound("parked_fetches", 0, low=0, high=1, doc="1 if a leader holds back fetches until it has news")
-ACKS_1 = bound("acks_1", 0, low=0, high=1, doc="1 if there are also producers that don't wait for the ISR")
-GAPS = bound("gaps", 0, low=0, high=1, doc="1 if retention and compaction remove records")
+ACKS_1 = bound("acks_1", 0, low=0, high=1, doc="1 if there are also producers that don't wait for the ISR", in_runs=1)
+GAPS = bound("gaps", 0, low=0, high=1, doc="1 if retention and compaction remove records", in_runs=1)
 REPLICA_CHANGES = bound("replica_changes", 1, low=0, high=1, doc="0 if all brokers have a replica from start to end")
-ISR_RESPONSES = bound("isr_responses", 0, low=0, high=1, doc="1 if a leader may take its new ISR from the response")
-SLOW_RESTARTS = bound("slow_restarts", 0, low=0, high=1, doc="1 if a broker may restart long before it is registered")
-RARE_CHOICES = bound("rare_choices", 0, low=0, high=1, doc="1 if nodes also make safe choices without a reason")
+ISR_RESPONSES = bound(
+    "isr_responses", 0, low=0, high=1, doc="1 if a leader may take its new ISR from the response", in_runs=1
+)
+SLOW_RESTARTS = bound(
+    "slow_restarts", 0, low=0, high=1, doc="1 if a broker may restart long before it is registered", in_runs=1
+)
+RARE_CHOICES = bound(
+    "rare_choices", 0, low=0, high=1, doc="1 if nodes also make safe choices without a reason", in_runs=1
+)
 """For example, the controller may refuse a valid AlterPartition request. So the proof covers other implementations."""
 
 REPLICA = Id("replica", REPLICAS)

@@ -11,7 +11,7 @@ from logproof.specs.language.instance import at
 from logproof.specs.language.placement import spec_only_fields
 
 CRASHES = bound("crashes", 1, low=0, high=2, doc="crashes")
-FAULTS = bound("faults", 1, low=0, high=2, doc="faults of any kind")
+FAULTS = bound("faults", 1, low=0, high=2, doc="faults of any kind", in_runs=1000)
 CLIENT = Id("client", 2)
 FAULT = Role("It is a fault.")
 
@@ -120,6 +120,7 @@ def test_an_including_spec_gets_the_roles_and_the_replaced_bounds():
     joint = together(part[crash], name="fail")
     whole = compose(part, name="whole", doc="", state=Whole, actions=(joint,), nodes=Nodes())
     assert [one.name for one in whole.bounds] == ["faults"]
+    assert (LOCK.bounds_in_runs, whole.bounds_in_runs) == ({}, {"faults": 1000})
     assert at(whole, faults=0).impossible == {"fail"}
     assert FAULT.among(whole.actions) == (joint,)
     assert whole.nodes.nodes[0].state == ("lock.clients[self].is_inside",)

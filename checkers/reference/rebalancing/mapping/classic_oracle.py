@@ -16,12 +16,12 @@ INSTANCES: Final = 5
 
 @cache
 def oracle_of_both(partitions: int, *, is_large: bool) -> Oracle:
-    """The spec at bounds that are large enough for runs. Its bound on disturbances only serves to limit a search."""
+    """The spec at bounds that are large enough for runs."""
     bounds = {
         "members": MEMBERS,
         "partitions": partitions,
         "max_generation": GENERATIONS,
-        "max_disturbances": 1_000_000,
+        **classic_group_offsets.SPEC.bounds_in_runs,
         "instances": INSTANCES,
         **bounds_of_offsets(is_large=is_large),
     }

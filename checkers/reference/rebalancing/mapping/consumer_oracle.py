@@ -25,21 +25,16 @@ def bounds_of_offsets(*, is_large: bool) -> dict[str, int]:
 
 @cache
 def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS, *, is_large: bool = False) -> Oracle:
-    """The spec at bounds that are large enough for runs, for groups that may have this many members; 0: no limit.
-
-    What the spec says of disturbances only limits a search.
-    """
+    """The spec at bounds that are large enough for runs, for groups that may have this many members; 0: no limit."""
+    spec = consumer_group_offsets.SPEC
     bounds = {
+        **spec.bounds_in_runs,
         "members": MEMBERS,
         "partitions": partitions,
         "max_epoch": EPOCHS,
-        "max_disturbances": 100_000,
         "first_epoch": FIRST_EPOCH,
         "instances": INSTANCES,
-        "late_names": 1,
-        "batching": 1,
         "max_size": max_size,
         **bounds_of_offsets(is_large=is_large),
     }
-    spec = consumer_group_offsets.SPEC
     return Oracle(spec, bounds, spec_only_fields(spec.state), checks_properties=True, run_time_bounds=("max_size",))

@@ -14,8 +14,7 @@ from logproof.specs.replication.whole_replication.roles import ESSENTIAL
 
 CAPACITY_MAX: Final = 4096
 """The capacity of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
-FAULTS: Final = 1 << 14
-"""How many faults of each kind a run may have."""
+IN_RUNS: Final = whole_protocol.SPEC.bounds_in_runs
 SETTINGS: Final = "min_insync_replicas", "parked_fetches"
 """The bounds that vary between runs, and are no size of the state."""
 
@@ -31,15 +30,7 @@ def bounds_of(
         "max_records": capacity,
         "max_leader_epoch": capacity,
         "max_partition_epoch": capacity,
-        "max_fences": FAULTS,
-        "max_lossy_restarts": FAULTS,
-        "max_clean_restarts": FAULTS // 2,
-        "max_reassignments": FAULTS,
-        "acks_1": 1,
-        "gaps": 1,
-        "isr_responses": 1,
-        "slow_restarts": 1,
-        "rare_choices": 1,
+        **IN_RUNS,
         "fetch_size": settings.fetch_size,
         "parked_fetches": int(settings.replica_fetch_wait_max_ms is not None),
     }

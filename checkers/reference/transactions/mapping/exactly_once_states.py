@@ -17,9 +17,11 @@ from logproof.specs.end_to_end.transactions.spec import SPEC
 from logproof.specs.end_to_end.transactions.state import Output
 from logproof.specs.language import NONE
 from logproof.specs.language.schema import MAX_VALUES
+from logproof.specs.offsets.group_offsets import protocol as group_offsets
+from logproof.specs.offsets.group_offsets.roles import BOOKKEEPING
 
 HISTORY: Final = tuple(SPEC.state.fields)
-WITHOUT_EFFECT: Final = "coordinator_read_clock", "former_coordinator_answer_fetch"
+WITHOUT_EFFECT: Final = frozenset(action.__name__ for action in BOOKKEEPING.among(group_offsets.ACTIONS))
 """Steps of `group_offsets` that the spec leaves out. It refuses a beginning at a former coordinator's answer."""
 
 
@@ -27,7 +29,7 @@ WITHOUT_EFFECT: Final = "coordinator_read_clock", "former_coordinator_answer_fet
 def exactly_once_oracle(*, is_large: bool) -> Oracle:
     spec = replace(SPEC, declared=(*SPEC.bounds, *SPEC.ablations))
     sizes = LARGE | {"max_outputs": MAX_VALUES // len(Output.fields)} if is_large else SMALL | {"max_outputs": 64}
-    return Oracle(spec, UNLIMITED | sizes | {"slow_outputs": 1}, HISTORY, checks_properties=True)
+    return Oracle(spec, UNLIMITED | SPEC.bounds_in_runs | sizes, HISTORY, checks_properties=True)
 
 
 class ExactlyOnceStates(EndToEndStates):
