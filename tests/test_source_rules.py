@@ -210,3 +210,23 @@ def test_no_output_of_a_command_is_committed_at_the_top_of_the_tree() -> None:
     folders = {*PACKAGES, ".ci", ".github", "docs", "tests", "tools"}
     files = {".gitignore", ".python-version", "CHANGELOG.md", "README.md", "pyproject.toml"}
     assert {Path(name).parts[0] for name in tracked} == folders | files
+
+
+def late_imports(nodes: Iterable[ast.AST]) -> Iterator[int]:
+    """The lines of the imports that are within a function, or depend on `TYPE_CHECKING`."""
+    for node in nodes:
+        is_for_types = isinstance(node, ast.If) and "TYPE_CHECKING" in ast.unparse(node.test)
+        if is_for_types or isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            yield from (inner.lineno for inner in ast.walk(node) if isinstance(inner, ast.Import | ast.ImportFrom))
+
+
+def test_a_late_import_is_a_lazy_import() -> None:
+    """Unlike the rule of ruff, this one can't be suppressed."""
+    sample = "def run():\n    import a\nif typing.TYPE_CHECKING:\n    from b import c\nlazy import d"
+    assert list(late_imports(ast.walk(ast.parse(sample)))) == [2, 4]
+    wrong = [
+        f"{path}:{line}: write `lazy import` or `lazy from` at the top of the file"
+        for path, nodes in sources().items()
+        for line in late_imports(nodes)
+    ]
+    assert wrong == [], "\n".join(wrong)

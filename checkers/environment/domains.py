@@ -46,12 +46,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import Final
+
+lazy from _typeshed import DataclassInstance
 
 from logproof.checkers.environment.choices import Choices
-
-if TYPE_CHECKING:
-    from _typeshed import DataclassInstance
 
 Bounds = Mapping[str, tuple[int, int]]
 """The lowest and the highest value of some fields."""

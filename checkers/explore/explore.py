@@ -33,10 +33,8 @@ from logproof.specs.language.instance import Instance
 lazy from logproof.checkers.explore.saved_symmetry import saved_kinds
 lazy from logproof.checkers.explore.search.backward import chain_by_search
 lazy from logproof.checkers.explore.search.checkpoint import Checkpoint
+lazy from logproof.checkers.explore.search.trace import EnginesDisagree, parent_chain, violation
 lazy from logproof.checkers.explore.sharded.search import Found, ShardedSearch
-
-# What only some searches need is imported on demand, for a quick start.
-# ruff: noqa: PLC0415
 
 VACUOUS = "vacuous at these bounds"
 VACUITY_HINT = "if that is intended, give the Spec may_be_vacuous=({names},), or write @needs(BOUND) over {first}"
@@ -172,8 +170,6 @@ def conclude(search: Search, result: Found | ViolatingState | Unknown | None) ->
 
 def counterexample_of(search: Search, result: Found | ViolatingState) -> Verdict:
     """The verdict on what a search has stopped at, as plain Python confirms it. Raises IdsToldApart."""
-    from logproof.checkers.explore.search.trace import EnginesDisagree, parent_chain, violation
-
     # A sharded search returns a pair: the violating state, and the chain of states that leads to it.
     violating_state = result[0] if isinstance(result, tuple) else result
     if violating_state.which == TOLD_APART:

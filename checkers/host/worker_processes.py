@@ -22,6 +22,8 @@ from multiprocessing.connection import Connection, wait
 from threading import Lock, Thread, get_ident
 from typing import Any, Final
 
+lazy from logproof.checkers.host.dask_workers import DaskWorkers
+
 RECORDING: Final = "logproof.checkers.host.recording"
 BEFORE_ENGINES: Final = "numpy", "llvmlite.binding", "msgspec", "z3", RECORDING
 ENGINES: Final = (
@@ -246,6 +248,4 @@ def open_executor(address: str | None, processes: int) -> Executor:
     """
     if address is None:
         return FreshProcesses(processes)
-    from logproof.checkers.host.dask_workers import DaskWorkers  # noqa: PLC0415 - it looks at all files of logproof
-
     return DaskWorkers(address, call_in_fresh_process)

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.history.events.history import History
@@ -40,9 +40,7 @@ from logproof.model.deployment import Deployment, System
 from logproof.model.events import NEVER, Event
 from logproof.model.protocol import ACKS_ALL
 from logproof.model.quorum.quorum import Quorum
-
-if TYPE_CHECKING:
-    from logproof.checkers.simulator.scenario import Scenario
+lazy from logproof.checkers.simulator.scenario import Scenario
 
 EVENTS_AT_ONCE: Final = 50
 """How many events a run performs between two checks of whether it is over."""

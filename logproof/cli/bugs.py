@@ -14,6 +14,7 @@ from logproof.specs.catalogue.known_bug import KnownBug
 from logproof.specs.catalogue.known_bugs import KNOWN_BUGS
 from logproof.specs.language.instance import variants
 from logproof.specs.language.nearest_names import hint_for
+lazy from logproof.checkers.verify import catalogue
 
 SOURCE_ID = re.compile(r"[A-Z]+-[0-9]+")
 """A source that can be asked for, such as KIP-279."""
@@ -57,10 +58,11 @@ def report_of(wanted: str | None) -> Report:
 
 def report_of_control(name: str) -> Report | None:
     """A control that is built into its check, so that no option injects it. None if there is no such control."""
-    from logproof.checkers.verify.catalogue import all_checks  # noqa: PLC0415 - slow to import
-
     pieces = (
-        piece for check in all_checks() for piece in check.evidence if name in piece.catches and piece.kind in "SM"
+        piece
+        for check in catalogue.all_checks()
+        for piece in check.evidence
+        if name in piece.catches and piece.kind in "SM"
     )
     if (piece := next(pieces, None)) is None:
         return None

@@ -10,6 +10,10 @@ import os
 import sys
 from collections.abc import Buffer, Callable, Sequence
 
+lazy from logproof.checkers.host.platforms import describe_unsupported
+lazy from logproof.cli.interruption import run_interruptibly
+lazy from logproof.cli.main import main as run_command
+
 COMMANDS_WITH_SYSTEMS = ("record", "systems", "findings", "groups", "serve")
 """The commands that handle Ctrl-C themselves, because they must stop the systems that they started."""
 LOOK_ALIKES = str.maketrans("│─┼└┌", "|-+++")
@@ -55,8 +59,6 @@ def main() -> int:
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)  # also into a pipe, where somebody may be reading along
     try:
-        from logproof.checkers.host.platforms import describe_unsupported  # noqa: PLC0415 - an import may fail
-
         if (unsupported := describe_unsupported()) is not None:
             print(unsupported, file=sys.stderr)
             return 2
@@ -72,8 +74,7 @@ def main() -> int:
 
 
 def load_program() -> Callable[[Sequence[str]], int]:
-    from logproof.cli.interruption import run_interruptibly  # noqa: PLC0415 - an import may fail
-    from logproof.cli.main import main as run_command  # noqa: PLC0415
+    _ = run_interruptibly, run_command  # their imports end before Ctrl-C gets its handler
 
     def run(arguments: Sequence[str]) -> int:
         has_broker = any(word.startswith(("--start", "--bootstrap")) for word in arguments)

@@ -9,6 +9,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import EFFORTS, PAIRS, GuaranteeCheck, Pairs
 from logproof.specs.catalogue.guarantees import AREA_WORDS, AREAS, CORE, CORE_GUARANTEES, GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
+lazy from logproof.checkers.verify import catalogue, core, proofs
 lazy from logproof.checkers.verify.fuzzing import at_later_seeds
 
 Selection = tuple[Sequence[GuaranteeCheck], Sequence[GuaranteeCheck]]
@@ -44,8 +45,6 @@ def select_checks(
     With --quick, a guarantee of the core gets only checks that `verify core --quick` has, unless others are named too.
     At any effort, a proof comes with those on which it rests. Raises UserError if there are none to run.
     """
-    from logproof.checkers.verify import catalogue, core, proofs  # noqa: PLC0415 - they import all engines
-
     ids = select_guarantees(names)
     other_names = [name for name in names if name.lower() != CORE]
     has_quick_core = effort == "quick" and len(other_names) < len(names)

@@ -13,6 +13,7 @@ from logproof.checkers.verify.results.runner import Result
 from logproof.cli.report import Report, emit
 from logproof.reports.evidence.machine_readable import check_as_json
 from logproof.reports.evidence.text import count_problems, failures
+lazy from logproof.checkers.verify import catalogue
 
 RunChecks = Callable[[Sequence[GuaranteeCheck]], list[Result]]
 
@@ -53,9 +54,7 @@ def merged_results(arguments: Namespace, checks: Sequence[GuaranteeCheck], ids: 
 
 def find_checks(names: Collection[str]) -> list[GuaranteeCheck]:
     """The checks that have failed in a shard with a larger budget than that of the merge. Raises UserError."""
-    from logproof.checkers.verify.catalogue import all_checks  # noqa: PLC0415 - it imports all engines
-
-    checks = [check for check in all_checks() if check.name in names]
+    checks = [check for check in catalogue.all_checks() if check.name in names]
     if unknown := sorted(set(names) - {check.name for check in checks}):
         raise UserError(f"the check {unknown[0]} has failed in a shard; give --merge the arguments of the shards")
     return checks

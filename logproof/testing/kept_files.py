@@ -4,10 +4,8 @@ import os
 import re
 from hashlib import sha256
 from pathlib import Path
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    import pytest
+lazy import pytest
 
 UNSAFE = re.compile(r"[^\w.=+-]+")
 NAME_MAX = 120

@@ -6,11 +6,11 @@ the project does not.
 """
 
 from argparse import SUPPRESS
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from inspect import iscoroutinefunction
 from pathlib import Path
-from types import ModuleType
+from types import LazyImportType, ModuleType
 from typing import Any, Final, NamedTuple
 
 import pytest
@@ -128,3 +128,8 @@ def let_other_fixtures_win(session: pytest.Session) -> None:
             declare = pytest.fixture(name=name, scope=hidden.scope, params=hidden.params, ids=hidden.ids)
             setattr(holder, name, declare(hidden.func))
     session.config.pluginmanager.register(holder)
+
+
+def without_lazy_names(namespace: Mapping[str, object]) -> Callable[[], list[str]]:
+    """The `__dir__` of a plugin. pytest reads each name in `dir(plugin)`, which would load all its lazy imports."""
+    return lambda: [name for name, value in namespace.items() if not isinstance(value, LazyImportType)]

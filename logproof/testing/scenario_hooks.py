@@ -26,6 +26,8 @@ from logproof.testing.kafka_option import HAS_KAFKA
 from logproof.testing.kept_files import folder_in_cache, name_of_file, shorten_path
 from logproof.testing.plugin_names import attribute_of, option_of
 lazy from logproof.checkers.host.cache_folder import cache_folder
+lazy from logproof.checkers.simulator.finding_needs import missing_findings
+lazy from logproof.reports.saved_test_run import save_run
 
 KAFKA: Final = attribute_of("kafka")
 """The name under which `config.getoption` has the value of `--kafka`."""
@@ -142,8 +144,6 @@ def describe_missing(missing: Mapping[str, Sequence[str]], *, is_verbose: bool) 
 
 
 def note_missing(missing: set[str], run: Any, *, has_other_faults: bool = False) -> None:
-    from logproof.checkers.simulator.finding_needs import missing_findings  # noqa: PLC0415 - see the class
-
     missing.update(missing_findings(run, has_other_faults=has_other_faults))
 
 
@@ -152,8 +152,6 @@ def file_in_cache(item: pytest.Item) -> Path:
 
 
 def draw_run(cluster: Any, path: Path) -> Path:
-    from logproof.reports.saved_test_run import save_run  # noqa: PLC0415 - see the class
-
     return save_run(cluster, path)
 
 

@@ -27,6 +27,9 @@ from logproof.systems.kafka_client.command_config import connection_settings
 lazy from logproof.checkers.host.files.decompress import peek, read_chunks
 lazy from logproof.checkers.host.files.properties import read_text
 lazy from logproof.reports.paragraphs import text_width
+lazy from logproof.reports.progress import byte_progress
+lazy from logproof.systems.audit.disks import report as disk_audit
+lazy from logproof.systems.audit.disks.audit import AuditOptions, audit_disks
 lazy from logproof.systems.audit.repository.declarations import STANDARD_INPUT
 lazy from logproof.systems.audit.repository.join import join, with_any_topic, with_only
 lazy from logproof.systems.audit.repository.options import Exclusion, stored_options
@@ -255,10 +258,7 @@ def cluster_of(arguments: Namespace, clients: list[Client]) -> ClusterFacts:
 
 def audit_directories(arguments: Namespace) -> int:
     with quick_imports():
-        from logproof.reports.progress import byte_progress  # noqa: PLC0415
-        from logproof.systems.audit.disks import report as disk_audit  # noqa: PLC0415
-        from logproof.systems.audit.disks.audit import AuditOptions, audit_disks  # noqa: PLC0415 - few need them
-
+        _ = byte_progress, disk_audit, audit_disks  # the first use of a name imports its module
     with byte_progress() as progress:
         options = AuditOptions(arguments.compacted, arguments.transaction_max_timeout_ms, progress)
         result = audit_disks(arguments.directories, options)

@@ -6,14 +6,14 @@ Every run of pytest loads this module, so it imports no engine until a test need
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
 
+from logproof.testing import plugin_names
 from logproof.testing.pytest_plugin import kept_file
+lazy from logproof.systems.crashing_disk.fixture import CrashingDisk
 
-if TYPE_CHECKING:
-    from logproof.systems.crashing_disk.fixture import CrashingDisk
+__dir__ = plugin_names.without_lazy_names(globals())
 
 
 @pytest.fixture
@@ -22,8 +22,6 @@ def crashing_disk(request: pytest.FixtureRequest, tmp_path: Path) -> CrashingDis
 
     crashing_disk.assert_survives(program, judge)
     """
-    from logproof.systems.crashing_disk.fixture import CrashingDisk  # noqa: PLC0415 - see the module
-
     folder = tmp_path / "disk"
     folder.mkdir()
     return CrashingDisk(folder, kept_file(request, ".crash"))

@@ -7,6 +7,7 @@ from io import BytesIO
 from pathlib import Path
 from typing import Any
 
+lazy import matplotlib as mpl
 lazy from matplotlib.figure import Figure
 
 from logproof.checkers.host.files.outputs import PLOT, write_output
@@ -24,8 +25,6 @@ def require_plottable(file: Path) -> None:
 def plot_into(file: Path) -> Iterator[Any]:
     """The axes of a plot, which is then written with a grid and a legend. The same plot gives the same bytes."""
     require_plottable(file)
-    import matplotlib as mpl  # noqa: PLC0415 - it may be missing
-
     with mpl.rc_context({"svg.hashsalt": "logproof", "font.size": 10}):
         figure = Figure(figsize=(8, 4.5), layout="constrained")
         image = BytesIO()

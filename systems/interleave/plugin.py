@@ -14,6 +14,11 @@ import pytest
 
 from logproof.testing import plugin_names
 from logproof.testing.pytest_plugin import UNWRAPPED, kept_file
+lazy from logproof.systems.interleave.drawn import relax_settings, run_examples
+lazy from logproof.systems.interleave.fixtures import Deferred
+lazy from logproof.systems.interleave.search import interleave
+
+__dir__ = plugin_names.without_lazy_names(globals())
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -32,8 +37,6 @@ class InterleaveHooks:
             functions.update((fixture, fixture.func) for fixture in definitions if fixture.scope == "function")
             item.stash[UNWRAPPED] = functions
             if hasattr(item.obj, "hypothesis"):
-                from logproof.systems.interleave.drawn import relax_settings  # noqa: PLC0415 - see the module
-
                 relax_settings(item.obj)
 
     @pytest.hookimpl(tryfirst=True)
@@ -41,8 +44,6 @@ class InterleaveHooks:
         function = request.node.stash.get(UNWRAPPED, {}).get(fixturedef)
         if function is None:
             return None
-        from logproof.systems.interleave.fixtures import Deferred  # noqa: PLC0415 - see the module
-
         if isinstance(function, MethodType) and isinstance(request.instance, type(function.__self__)):
             # A fixture of a class is bound to the instance of this test, as pytest would do.
             function = MethodType(function.__func__, request.instance)
@@ -59,15 +60,12 @@ class InterleaveHooks:
         __tracebackhide__ = True
         if UNWRAPPED not in pyfuncitem.stash:
             return (yield)
-        from logproof.systems.interleave.search import interleave  # noqa: PLC0415 - see the module
 
         def run_all_seeds(**_fixtures: object) -> None:
             __tracebackhide__ = True
             test = pyfuncitem.stash[UNWRAPPED][pyfuncitem]
             run_seeds = partial(interleave, pyfuncitem, kept_file=partial(kept_file, pyfuncitem._request))
             if hasattr(test, "hypothesis") and iscoroutinefunction(test.hypothesis.inner_test):
-                from logproof.systems.interleave.drawn import run_examples  # noqa: PLC0415 - see the module
-
                 run_examples(pyfuncitem, test, run_seeds)
             else:
                 run_seeds(test)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import pytest
 
@@ -36,11 +36,12 @@ from logproof.systems.nodes.late_steps import LateSteps
 from logproof.systems.nodes.process import Process, is_crashing, process_of
 from logproof.systems.traces.notes import TraceNotes
 from logproof.testing.recorded_history import RecordedHistory
-
-if TYPE_CHECKING:
-    from logproof.systems.nodes.faults import Faults
-    from logproof.systems.traces.lines import Line
-    from logproof.systems.traces.recorded_trace import RecordedTrace
+lazy from logproof.systems.nodes import connections, crash_points, disks, faults, fixture
+lazy from logproof.systems.nodes.faults import Faults
+lazy from logproof.systems.serve.broker_drivers import SimulatedBrokers
+lazy from logproof.systems.serve.kafka_cluster import KafkaCluster
+lazy from logproof.systems.traces.lines import Line
+lazy from logproof.systems.traces.recorded_trace import RecordedTrace
 
 RANDOM_SEEDS: Final = 1 << 20
 CLEANING_TURNS: Final = 10_000
@@ -278,9 +279,8 @@ class Run:
         return self._history
 
     def _new_trace(self) -> RecordedTrace:
-        with watching(None):
-            from logproof.systems.traces.recorded_trace import RecordedTrace  # noqa: PLC0415 - few tests need it
-
+        with watching(None):  # the first use of a name imports its module, which must happen outside the simulation
+            _ = RecordedTrace
         self._trace = RecordedTrace(self.test.kept_file(".trace.jsonl"))
         self._trace._on_step = self._note_line
         self._trace._is_muted = is_crashing
@@ -292,15 +292,8 @@ class Run:
         return self._trace
 
     def _new_nodes(self) -> object:
-        with watching(None):
-            from logproof.systems.nodes import (  # noqa: PLC0415
-                connections,
-                crash_points,
-                disks,
-                faults,
-                fixture,
-            )
-
+        with watching(None):  # as above
+            _ = connections, crash_points, disks, faults, fixture
         router = connections.Router(self._loop, self._choices, self._note, partial(self._note, is_fault=True))
         self._loop.network.router = router
         points = crash_points.CrashPoints(self._choices, router.after, self.late_steps)
@@ -317,10 +310,8 @@ class Run:
             self._keep_error(error)
 
     def _new_cluster(self) -> object:
-        with watching(None):
-            from logproof.systems.serve.broker_drivers import SimulatedBrokers  # noqa: PLC0415 - they need the extra `wire`
-            from logproof.systems.serve.kafka_cluster import KafkaCluster  # noqa: PLC0415
-
+        with watching(None):  # as above
+            _ = SimulatedBrokers, KafkaCluster
         mark = self.test.cluster_mark
         driver = SimulatedBrokers(self._loop, self._note)
         cluster = KafkaCluster(self.test.kept_file(".brokers.jsonl"), *mark.args, **mark.kwargs, driver=driver)

@@ -6,15 +6,16 @@ Every run of pytest loads this module, so it imports no engine until a test need
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 import pytest
 
 from logproof.checkers.host.begun import begin
+from logproof.testing import plugin_names
 from logproof.testing.pytest_plugin import REPORT_SECTIONS, kept_file
+lazy from logproof.systems.processes.fixture import Processes
+lazy from logproof.systems.processes.seeds import retry_command, seeds_of
 
-if TYPE_CHECKING:
-    from logproof.systems.processes.fixture import Processes
+__dir__ = plugin_names.without_lazy_names(globals())
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -24,8 +25,6 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     is_projects_name = "processes_seed" in fixtures and not has_our_fixture
     if "processes_seed" not in metafunc.fixturenames or is_projects_name:
         return
-    from logproof.systems.processes.seeds import seeds_of  # noqa: PLC0415 - see the module
-
     seeds = seeds_of(metafunc.definition.get_closest_marker("processes"), metafunc.config)
     metafunc.parametrize("processes_seed", seeds, ids="seed{}".format)
 
@@ -39,9 +38,6 @@ def processes(request: pytest.FixtureRequest, processes_seed: int) -> Iterator[P
 
     A test fails if it starts nodes and does not check them.
     """
-    from logproof.systems.processes.fixture import Processes  # noqa: PLC0415 - see the module
-    from logproof.systems.processes.seeds import retry_command  # noqa: PLC0415 - see the module
-
     __tracebackhide__ = True
     started = Processes(processes_seed, kept_file(request, ".processes"), retry_command(request.node, processes_seed))
     request.node.stash.setdefault(REPORT_SECTIONS, {})["processes"] = started._describe

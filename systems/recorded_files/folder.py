@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
+lazy import fcntl
 
 from logproof.checkers.environment.disk.disk import Image, SimulatedDisk
 from logproof.checkers.results.verdict import UserError
@@ -222,10 +223,9 @@ class RecordedFolder:
 def flags_of(fd: int) -> int:
     """The flags with which a file was opened, as far as the operating system reports them."""
     try:
-        import fcntl  # noqa: PLC0415 - Windows does not have it
-    except ImportError:
+        return fcntl.fcntl(fd, fcntl.F_GETFL)
+    except ImportError:  # Windows does not have the module
         return 0
-    return fcntl.fcntl(fd, fcntl.F_GETFL)
 
 
 def files_open_for_writing() -> list[Identity]:

@@ -10,6 +10,8 @@ from io import BytesIO, StringIO
 from pathlib import Path
 from typing import Any, Final
 
+lazy import fastavro as fastavro_library
+
 from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.schema_registry.registry import NotFound, Schema, SchemaRegistry
@@ -22,10 +24,9 @@ SCHEMA_BYTES_MAX: Final = 1 << 20
 def fastavro() -> Any:
     """The library, which only the extra `wire` installs. Raises UserError."""
     try:
-        import fastavro as library  # noqa: PLC0415
+        return fastavro_library
     except ImportError as error:
         raise UserError("Avro needs fastavro: install logproof with the extra `wire`") from error
-    return library
 
 
 def parse_schema(registry: SchemaRegistry, schema: Schema) -> Any:

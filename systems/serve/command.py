@@ -146,8 +146,6 @@ async def serve(
     arguments: Namespace, topics: list[tuple[str, int]], messages: list[Message], registry_url: str | None
 ) -> int:
     """Serve until a signal comes. Returns its number."""
-    from logproof.systems.wire.control import Control  # noqa: PLC0415
-
     control = Control(arguments.transaction_version, parse_settings("--set", arguments.set))
     report = partial(print, file=sys.stderr)
     cluster = control.cluster

@@ -6,15 +6,15 @@ Every run of pytest loads this module, so it imports no engine until a test need
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 import pytest
 
+from logproof.testing import plugin_names
 from logproof.testing.end_of_test import FAILED
 from logproof.testing.pytest_plugin import REPORT_SECTIONS, SESSION_SECTIONS, kept_file
+lazy from logproof.systems.serve.kafka_cluster import KafkaCluster
 
-if TYPE_CHECKING:
-    from logproof.systems.serve.kafka_cluster import KafkaCluster
+__dir__ = plugin_names.without_lazy_names(globals())
 
 
 @pytest.fixture
@@ -25,8 +25,6 @@ def kafka_cluster(request: pytest.FixtureRequest) -> Iterator[KafkaCluster]:
 
     Configure them with `@pytest.mark.kafka_cluster({"num.partitions": 4}, users={"alice": "secret"}, tls=True)`.
     """
-    from logproof.systems.serve.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
-
     mark = request.node.get_closest_marker("kafka_cluster") or pytest.mark.kafka_cluster.mark
     cluster = KafkaCluster(kept_file(request, ".brokers.jsonl"), *mark.args, **mark.kwargs)
     request.node.stash.setdefault(REPORT_SECTIONS, {})["kafka_cluster"] = cluster.history.describe
@@ -40,8 +38,6 @@ def shared_kafka_cluster(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[KafkaCluster]:
     """One `kafka_cluster` for the whole run, which fixtures of any scope can use. Each worker of xdist has its own."""
-    from logproof.systems.serve.kafka_cluster import KafkaCluster  # noqa: PLC0415 - see the module
-
     cluster = KafkaCluster(tmp_path_factory.mktemp("shared_kafka_cluster") / "brokers.jsonl")
     request.session.stash.setdefault(SESSION_SECTIONS, {})["warnings of shared_kafka_cluster"] = (
         cluster.describe_warnings

@@ -6,16 +6,15 @@ Every run of pytest loads this module, so it imports no engine until a test need
 from __future__ import annotations
 
 from collections.abc import Generator
-from typing import TYPE_CHECKING
 
 import pytest
 
 from logproof.checkers.host.begun import begin
-from logproof.testing import notes
+from logproof.testing import notes, plugin_names
 from logproof.testing.pytest_plugin import kept_file
+lazy from logproof.systems.traces.recorded_trace import RecordedTrace
 
-if TYPE_CHECKING:
-    from logproof.systems.traces.recorded_trace import RecordedTrace
+__dir__ = plugin_names.without_lazy_names(globals())
 
 
 TRACE = pytest.StashKey["RecordedTrace"]()
@@ -40,8 +39,6 @@ def trace(request: pytest.FixtureRequest) -> RecordedTrace:
 
     A test fails if it records a trace and neither checks nor saves it. Steps after its last check are checked too.
     """
-    from logproof.systems.traces.recorded_trace import RecordedTrace  # noqa: PLC0415 - see the module
-
     __tracebackhide__ = True
     recorded = RecordedTrace(kept_file(request, ".trace.jsonl"))
     request.node.stash[TRACE] = recorded

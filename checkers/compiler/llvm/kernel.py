@@ -6,15 +6,13 @@ import linecache
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, cast, overload
+from typing import Any, cast, overload
 
 import numpy as np
 
 from logproof.checkers.compiler.bytecode import describe_code
 from logproof.checkers.compiler.llvm.source import Source, source_of_function
-
-if TYPE_CHECKING:
-    from logproof.checkers.compiler.llvm.entry import Call, Entry, Optimisation
+lazy from logproof.checkers.compiler.llvm.entry import Call, Entry, Optimisation
 
 
 @dataclass(frozen=True, eq=False)
@@ -37,8 +35,6 @@ class Marked:
     @cached_property
     def entry(self) -> Entry:
         """The function that runs the machine code."""
-        from logproof.checkers.compiler.llvm.entry import Entry  # noqa: PLC0415 - LLVM takes long to load
-
         name = self.function.__name__
         optimisation: Optimisation = "thorough" if self.is_thorough else "usual"
         return Entry(folder="kernels", name=name, text=self.text, find=lambda: self.source, optimisation=optimisation)

@@ -25,6 +25,7 @@ from logproof.specs.language import Ablation, ElementOf, Expression, Record, Spe
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.rebinding import NAMESPACES, is_from_python, names_read, outer_value
 from logproof.specs.language.schema import Scalar, Shape, Vector, resolve
+lazy from logproof.checkers.compiler.translation.source import definition_of
 
 ABLATIONS: Final = "ablations"
 INITIAL: Final = "code of `initial`"
@@ -168,8 +169,6 @@ def bytecode_and_names(function: FunctionType) -> tuple[str, tuple[str, ...]]:
 @lru_cache(maxsize=4096)
 def text_and_names(function: FunctionType) -> tuple[str, tuple[str, ...]]:
     """A digest of a function's syntax tree, and the names that it may read from outside."""
-    from logproof.checkers.compiler.translation.source import definition_of  # noqa: PLC0415 - for a quick start
-
     code = function.__code__
     try:
         definition = definition_of(function)

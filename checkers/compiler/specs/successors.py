@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logproof.checkers.compiler.specs.canonical_form import CanonicalSource
 from logproof.checkers.compiler.specs.collapse import WHOLE_WORDS_MAX, collapsed_words
@@ -23,11 +23,10 @@ from logproof.checkers.counterexample.refinement import upper_instance
 from logproof.specs.language import Refinement, Spec
 from logproof.specs.language.encoding import WORD_BITS
 from logproof.specs.language.instance import BoundAction, Instance
-
-if TYPE_CHECKING:
-    from logproof.checkers.compiler.translation.covered_lines import CoveredLines
-    from logproof.checkers.compiler.translation.purity import Effects
-    from logproof.checkers.compiler.translation.translate import Translator
+lazy from logproof.checkers.compiler.translation.covered_lines import CoveredLines
+lazy from logproof.checkers.compiler.translation.language_check import check_language
+lazy from logproof.checkers.compiler.translation.purity import Effects
+lazy from logproof.checkers.compiler.translation.translate import Translator
 
 PARTITION_BITS = 3
 PARTITIONS = 1 << PARTITION_BITS
@@ -103,17 +102,11 @@ class Generator:
     @cached_property
     def effects(self) -> Effects:
         """What the functions of the spec write."""
-        from logproof.checkers.compiler.translation.purity import Effects  # noqa: PLC0415
-
         return Effects()
 
     @cached_property
     def translator(self) -> Translator:
         """The translated actions and properties. Raises SpecError for code outside the spec language."""
-        from logproof.checkers.compiler.translation.covered_lines import CoveredLines  # noqa: PLC0415
-        from logproof.checkers.compiler.translation.language_check import check_language  # noqa: PLC0415
-        from logproof.checkers.compiler.translation.translate import Translator  # noqa: PLC0415
-
         translator = Translator.of(self.instance, record_bits=self.storage_bits)
         translator.covered = CoveredLines(LINES) if self.options.coverage else None
         check_language(self.instance, translator, self.effects)

@@ -15,7 +15,7 @@ from logproof.checkers.host.cache_folder import cached_result
 from logproof.checkers.host.cache_key import digest_of, digest_of_modules
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import Instance
-lazy from logproof.checkers.explore.symmetry.scalarsets import check_code
+lazy from logproof.checkers.explore.symmetry.scalarsets import check_code, examine
 
 OFF = "symmetry is off for ids of kind"
 FORCED = "symmetry is on, but may hide errors, because the code does not treat alike the ids of kind"
@@ -92,8 +92,6 @@ def cached_choice(instance: Instance, kinds: Sequence[str] | None, *, allows_dou
 
 def examine_code(instance: Instance, kinds: Sequence[str] | None, *, allows_doubts: bool) -> Choice:
     """The symmetry that the code of a spec allows. Raises SpecError."""
-    from logproof.checkers.explore.symmetry.scalarsets import examine  # noqa: PLC0415 - for a quick start
-
     result = examine(instance, checks_code=True, allows_doubts=allows_doubts, kinds=kinds)
     doubted = tuple(dict.fromkeys(name for name, _ in result.doubts))
     # This raises for code that can't be translated. Most searches need the same module afterwards.

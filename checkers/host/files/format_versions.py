@@ -5,15 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language import SpecError
 from logproof.version import __version__
-
-if TYPE_CHECKING:  # `explore` starts without msgspec
-    from logproof.checkers.host.files.json_input import JsonFile
+lazy from logproof.checkers.host.files.json_input import JsonFile
 
 Release = tuple[int, int]
 """The first two numbers of a version of logproof."""

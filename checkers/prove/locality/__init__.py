@@ -1,6 +1,7 @@
 """Checks that each action of a spec uses only what its node can know. Begin with `check`."""
 
 from logproof.specs.language import Spec
+lazy from logproof.checkers.prove.locality.check import check_nodes
 
 
 def require_locality(spec: Spec) -> tuple[str, ...]:
@@ -10,6 +11,4 @@ def require_locality(spec: Spec) -> tuple[str, ...]:
     """
     if spec.nodes is None:
         return ()
-    from logproof.checkers.prove.locality.check import check_nodes  # noqa: PLC0415 - most searches need no prover
-
     return (check_nodes(spec, spec.nodes),)

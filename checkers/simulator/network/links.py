@@ -8,11 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-if TYPE_CHECKING:  # the list of recipes starts without numpy
-    from logproof.checkers.environment.choices import Choices
-
+lazy from logproof.checkers.environment.choices import Choices
 
 Links = frozenset[tuple[int, int]]
 """Each link is a sender and a receiver, so a link can be cut in one direction only."""

@@ -16,6 +16,7 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.declarations.hooks import listener
 from logproof.model.deployment import System
 from logproof.model.protocol import OffsetCommitRequest, Request, RequestId, Response
+lazy from logproof.specs.catalogue.findings import FINDINGS
 
 
 class Responses(Check):
@@ -52,8 +53,6 @@ def describe_known_faults(findings: Iterable[str]) -> Iterator[str]:
 
 def describe_finding(name: str | None) -> Iterator[str]:
     """The title, the page and the remedy of a finding. Without a page, what its switch says, if it has one."""
-    from logproof.specs.catalogue.findings import FINDINGS  # noqa: PLC0415 - it reads all pages
-
     if page := next((finding for finding in FINDINGS if finding.name == name), None):
         yield f"  fault:      {page.title}"
         yield f"  page:       docs/findings/{page.link}, or `logproof findings {name}`"

@@ -12,6 +12,7 @@ from logproof.checkers.verify.edits.advice import BUDGETS, Advice, Adviser
 from logproof.checkers.verify.edits.edit import Edit
 from logproof.checkers.verify.results.kept_results import KeptResults
 from logproof.checkers.verify.results.model_changes import ModelChanges
+lazy from logproof.checkers.reference.fuzzers import FUZZERS
 
 FILE: Final = "advice.json"
 SHARE_WITHOUT_RECORD: Final = 0.3
@@ -48,8 +49,6 @@ def advice_on(changes: ModelChanges, kept: KeptResults, effort: str, deadline: f
 
 def expected_shares(changes: ModelChanges, kept: KeptResults) -> dict[str, float]:
     """For each fuzzer, the share of its runs that are likely to reach the changes."""
-    from logproof.checkers.reference.fuzzers import FUZZERS  # noqa: PLC0415 - kept advice needs no fuzzer
-
     records = {name: kept.used_functions(f"fuzz-{name}-0") for name in FUZZERS}
     shares = {name: SHARE_IF_REACHED if changes.is_reached_by(used) else SHARE_MIN for name, used in records.items()}
     return {name: share if records[name] else SHARE_WITHOUT_RECORD for name, share in shares.items()}

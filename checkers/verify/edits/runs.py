@@ -17,6 +17,7 @@ from logproof.checkers.search.turns import Candidate, Turns
 from logproof.checkers.verify.edits.edit import Span
 from logproof.checkers.verify.edits.probes import Probe
 from logproof.checkers.verify.edits.rewriting import RewrittenModel
+lazy from logproof.checkers.reference.fuzzers import FUZZERS
 
 SECONDS_OF_A_RUN_MAX: Final = 60
 DOES_NOT_END: Final = f"does not end within {SECONDS_OF_A_RUN_MAX} s"
@@ -87,8 +88,6 @@ def run_in_new_process(task: Task, seconds_max: float | None) -> Findings:
 def run_task(task: Task) -> Findings:
     model = RewrittenModel(task.sources, task.probes, dict(task.constants))
     model.install()
-    from logproof.checkers.reference.fuzzers import FUZZERS  # noqa: PLC0415 - it imports the model
-
     if task.repeated:
         return Findings(failures=[new for old in task.repeated for new in failures_of(FUZZERS[old.fuzzer], old.seed)])
     step = 2 if task.constants else 1  # even seeds have the small scale

@@ -13,17 +13,13 @@ Left out: liveness, such as an ISR that grows again, or a record that is acknowl
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from logproof.specs.catalogue import assumptions
 from logproof.specs.catalogue.hypotheses import assumed
 from logproof.specs.language import NONE, contains, count, is_subset, needs
 from logproof.specs.replication.replica_log import same_entry
 from logproof.specs.replication.whole_replication import state
 from logproof.specs.replication.whole_replication.state import LOG_SIZE, MIN_INSYNC_REPLICAS, REPLICAS, State
-
-if TYPE_CHECKING:
-    from logproof.specs.log import log_order
+lazy from logproof.specs.log import log_order
 
 
 def is_electable(s: State, replica: int) -> bool:

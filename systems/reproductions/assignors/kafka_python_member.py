@@ -6,6 +6,8 @@ from pkgutil import resolve_name
 from threading import Event
 from typing import Any
 
+lazy import kafka
+
 ASSIGNORS = {
     "range": "range:RangePartitionAssignor",
     "roundrobin": "roundrobin:RoundRobinPartitionAssignor",
@@ -24,7 +26,6 @@ def has_input() -> bool:
 
 def main(servers: str, group: str, assignor: str, instance: str) -> None:
     """Consume until the process is killed."""
-    import kafka  # noqa: PLC0415 - logproof does not depend on it
 
     class Listener(kafka.ConsumerRebalanceListener):  # type: ignore[misc]
         def on_partitions_assigned(self, assigned: Any) -> None:

@@ -5,6 +5,8 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
 
+lazy import re2
+
 
 @lru_cache(maxsize=256)
 def matcher(pattern: str) -> Callable[[str], object]:
@@ -13,15 +15,15 @@ def matcher(pattern: str) -> Callable[[str], object]:
     The workflows that `logproof init` has written install only kio. There, `re` reads the pattern.
     """
     try:
-        import re2  # noqa: PLC0415 - it may be missing
+        engine: Any = re2
     except ImportError:
         engine = re
         options: Any = re.NOFLAG
     else:
-        engine = re2
         options = re2.Options()
         options.log_errors = False
     try:
-        return engine.compile(pattern, options).fullmatch
+        compiled: re.Pattern[str] = engine.compile(pattern, options)
     except engine.error as error:
         raise ValueError(f"{pattern!r} is no regular expression") from error
+    return compiled.fullmatch

@@ -1,13 +1,14 @@
 """What the brokers remember of a member or a group belongs to it alone, and only comes from requests that count."""
 
 import asyncio
+import runpy
 import sys
 
 import pytest
 
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Error
+from logproof.systems.wire.apis import patterns
 from logproof.systems.wire.apis.call import Call
-from logproof.systems.wire.apis.patterns import matcher
 from logproof.systems.wire.apis.table import APIS
 from logproof.systems.wire.codec import API_KEYS, decode_request, read_header
 from logproof.systems.wire.control import Control
@@ -92,7 +93,8 @@ def test_a_pattern_is_one_of_re2_and_a_member_keeps_its_rack():
 
 def test_without_re2_python_reads_a_pattern(monkeypatch):
     monkeypatch.setitem(sys.modules, "re2", None)
-    assert matcher.__wrapped__("a|b+")("bb")
+    matcher = runpy.run_path(patterns.__file__)["matcher"]  # in which `re2` is not yet loaded
+    assert matcher("a|b+")("bb")
 
 
 def test_a_group_does_not_inherit_the_protocol_of_a_deleted_one():
