@@ -21,6 +21,7 @@ from logproof.checkers.simulator.bugs import FACTS, bugs_with
 from logproof.checkers.verify.bug_table import injectable_bugs
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck, simulated
 from logproof.checkers.verify.subjects import SUBJECTS
+from logproof.specs.catalogue.guarantees import CLAUSES
 
 NOT_FOUND_FROM_SEEDS: Final = frozenset(bugs_with("missed_by_seeds") | bugs_with("needs_another_bug"))
 """A search for one of these bugs would go through all seeds in vain, which takes minutes."""
@@ -86,6 +87,10 @@ def checks() -> Iterator[GuaranteeCheck]:
     """
     saved = {bug.name for bug in all_bugs()}
     for name, clause in bugs_with("breaks").items():
+        if clause not in CLAUSES:
+            raise UserError(
+                f"the bug {name} has breaks={clause!r}; that must be the id of a clause, such as OFF-1.kept"
+            )
         if name not in saved:
             yield GuaranteeCheck(
                 name=f"bug-{name}",

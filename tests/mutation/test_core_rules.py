@@ -1,6 +1,6 @@
 """Each hand-written rule of a core clause says why it is no part of a spec, and has a control.
 
-The control is an injectable bug with a saved run, or else a mutant in `rule_controls.toml`. A mutant runs with the
+The control is an injectable bug whose run violates it, or else a mutant in `rule_controls.toml`. A mutant runs with the
 specs and the other rules switched off, since these may end its run first.
 """
 

@@ -14,6 +14,7 @@ from logproof.checkers.reference.fuzzers import FUZZERS, LOG_BUGS
 from logproof.checkers.reference.offsets.rules import COMMITS_COVER_ONLY_PROCESSED_RECORDS
 from logproof.checkers.reference.replication.fuzzers.controller.reference import CONTROLLER_BUGS
 from logproof.checkers.results.model_exceptions import NODES_RAISE_NO_EXCEPTION
+from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.search.subject import Outcome
@@ -207,6 +208,11 @@ def test_a_bug_without_a_saved_run_is_the_control_of_its_clause(check_without_sa
     assert (control.outcome.caught, control.outcome.violated[0]) == ("answered_before_commit", "OFF-1.kept")
     assert (has_evidence(coverage_of([runs])), has_evidence(coverage_of([runs, control]))) == (False, True)
     assert has_evidence(coverage_without([check], [runs]))  # as with --quick
+
+
+def test_a_bug_must_name_a_clause_that_exists(check_without_saved_run):
+    with pytest.raises(UserError, match=r"the bug unfenced_commit has breaks='OFF-1\.fence'; that must be the id of"):
+        check_without_saved_run("unfenced_commit", "OFF-1.fence")
 
 
 def test_a_bug_that_violates_only_other_clauses_is_no_control(check_without_saved_run, monkeypatch):
