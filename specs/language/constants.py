@@ -237,7 +237,9 @@ def bound(  # noqa: PLR0913 - all but two are keywords
     declared = Bound(name, default, low, high, doc)
     if if_absent is not None:
         declared.check(if_absent)
-    declared.in_runs, declared.formerly, declared.if_absent = in_runs, formerly, if_absent
+    declared.in_runs = in_runs
+    declared.formerly = formerly
+    declared.if_absent = if_absent
     return cast("int", declared)
 
 

@@ -32,7 +32,7 @@ class Role:
         return with_traits(function, Traits(roles=(self,)))
 
     def among[F: Callable[..., object]](self, actions: Iterable[F]) -> tuple[F, ...]:
-        """Those of some actions that have this role, in their order."""
+        """The actions that have this role, in their order."""
         return tuple(action for action in actions if self in traits_of(action).roles)
 
 
