@@ -228,10 +228,8 @@ def broker_restart_uncleanly_and_complete(  # noqa: PLR0913, PLR0917 - the param
 
 @upholds_as(controller.controller_register_broker)
 @step_of("controller")
+@needs(state.SLOW_RESTARTS, state.MAX_LOSSY_RESTARTS + state.MAX_CLEAN_RESTARTS, state.REPLICA_CHANGES)
 @needs(
-    state.SLOW_RESTARTS,
-    state.MAX_LOSSY_RESTARTS + state.MAX_CLEAN_RESTARTS,
-    state.REPLICA_CHANGES,
     state.MIN_INSYNC_REPLICAS - 1,
     state.MAX_LOSSY_RESTARTS,
     state.MAX_PARTITION_EPOCH - 2,
