@@ -50,7 +50,9 @@ PLAIN = (
 """The folders and files that plain `pytest` collects."""
 NEVER_SLOW = (
     "tests/checkers/reference/test_conventions.py",
+    "tests/checkers/reference/test_goals.py",
     "tests/checkers/reference/test_operations.py",
+    "tests/checkers/verify/test_fuzzing.py::test_a_fuzzer_finds_each_bug_without_a_saved_run",
     *(f"tests/guarantees/test_{area}.py" for area in ("end_to_end", "log", "offsets", "rebalancing", "replication")),
     "tests/mutation/test_stale_passes.py",
     "tests/released/test_promises.py",

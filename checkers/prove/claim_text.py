@@ -135,8 +135,8 @@ class Writer:
         """A function or a class gets a name, which is the wanted one if that is free."""
         if id(value) in self.labels:
             return f"part({self.labels[id(value)]!r})"
-        if isinstance(value, type) or callable(value):
-            return self._name_of(value, wanted if wanted.isidentifier() else value.__name__.strip("<>_") + "_")
+        if callable(value):
+            return self._name_of(value, wanted)
         if isinstance(value, FieldType):
             return self._field_type(value)
         if isinstance(value, Expression):
@@ -194,7 +194,7 @@ class Writer:
         if value is GIVEN.get(own_name) or value is vars(builtins).get(own_name):
             return own_name
         if value not in self._names:
-            name = self._new_name(value, own_name if wanted == f"{own_name}_" else wanted)
+            name = self._new_name(value, wanted if wanted.isidentifier() else own_name.replace("<lambda>", "unnamed"))
             self.definitions.append(
                 self._class(value, name) if isinstance(value, type) else self._function(value, name)
             )
@@ -253,9 +253,9 @@ class Writer:
         for node in names:
             if node.id.partition(".")[0] in outer:
                 node.id = self._read(outer_value(function, node.id), node.id.rpartition(".")[2], local)
-        for node in walk(module):
-            if isinstance(node, ast.AnnAssign):
-                node.annotation = ast.Name("object")
+        for statement in walk(module):
+            if isinstance(statement, ast.AnnAssign):
+                statement.annotation = ast.Name("object")
         return ast.unparse(module)
 
     def _read(self, value: object, name: str, local: Collection[str]) -> str:

@@ -76,15 +76,16 @@ class Claimed:
                         labelled[f"{part.under or 'included'}.{name}"] = included
         return labelled
 
-    def stored_values(self) -> dict[str, Function | type[Record]]:
+    def stored_values(self) -> dict[str, Callable[..., object]]:
         """The functions and the record classes for which this claim answers, by their names."""
         spec = self.spec
         of_liveness = (one for live in spec.liveness for one in (live.goal, live.trigger) if one is not None)
         properties = *spec.invariants, *spec.step_properties, *self.invariants, *self.step_properties, *of_liveness
-        values: dict[str, Function | type[Record]] = {"initial": spec.initial, "State": spec.state}
+        values: dict[str, Callable[..., object]] = {"initial": spec.initial, "State": spec.state}
         inherited = (base for base in spec.state.__mro__[1:] if issubclass(base, Record) and base is not Record)
         values |= {f"State_{number}": base for number, base in enumerate(inherited, 2)}
-        for value in (*spec.actions, *properties, *spec.records):
+        named: tuple[Callable[..., object], ...] = *spec.actions, *properties, *spec.records
+        for value in named:
             values.setdefault(value.__name__, value)
         return values
 
@@ -92,11 +93,16 @@ class Claimed:
     def stated(self) -> Stated:
         """The claim without the actions and properties that it takes from a base as they are."""
         of_parts = set(map(id, self.of_parts.values()))
-        groups = self.actions, self.invariants, self.step_properties
+
+        def own(functions: list[Function]) -> dict[str, Function]:
+            return {one.__name__: one for one in functions if id(one) not in of_parts}
+
         return Stated(
             self.spec.state,
             self.spec.initial,
-            *({one.__name__: one for one in group if id(one) not in of_parts} for group in groups),
+            actions=own(self.actions),
+            invariants=own(self.invariants),
+            step_properties=own(self.step_properties),
             goals={eventually.name: eventually.goal for eventually in self.spec.liveness},
             triggers={eventually.name: eventually.trigger for eventually in self.spec.liveness},
         )

@@ -37,20 +37,21 @@ def describe(name: str) -> dict[str, object]:
 
 
 def run(arguments: Namespace) -> int:
-    is_only_list = not (arguments.html or arguments.verbose or arguments.json)  # it needs no spec
-    names = sorted(path.stem for path in FOLDER.glob("*.json")) if is_only_list else current_names()
     if arguments.html is not None:
         with text_aside(arguments):
-            write_pages(arguments.html, names)
+            write_pages(arguments.html, current_names())
     report = Report(
-        lines=lambda: lines(names, is_verbose=arguments.verbose) if arguments.html is None else (),
-        json=lambda: list(map(describe, names)),
+        lines=lambda: lines(is_verbose=arguments.verbose) if arguments.html is None else (),
+        json=lambda: list(map(describe, current_names())),
     )
     return emit(report, arguments)
 
 
-def lines(names: list[str], *, is_verbose: bool) -> list[str]:
-    return ["{name}: {length}\n    {bug}".format_map(describe(name)) for name in names] if is_verbose else names
+def lines(*, is_verbose: bool) -> list[str]:
+    """The short list is that of the files, so that it loads no spec."""
+    if is_verbose:
+        return ["{name}: {length}\n    {bug}".format_map(describe(name)) for name in current_names()]
+    return sorted(path.stem for path in FOLDER.glob("*.json"))
 
 
 def write_pages(folder: Path, names: list[str]) -> None:
