@@ -73,12 +73,12 @@ class Premises(msgspec.Struct, frozen=True):
 
 def premises_of(spec: Spec, proved: Iterable[str], fixed: Mapping[str, int]) -> Premises:
     return Premises(
-        {eventually.name: liveness_of(eventually) for eventually in spec.liveness},
-        {bound.name: bound.low for bound in spec.bounds},
-        [bound.name for bound in spec.bounds if is_switch(bound)],
-        sorted(proved),
-        dict(fixed),
-        sorted(replacement for part in spec.parts for replacement in replacements_in(part)),
+        liveness={eventually.name: liveness_of(eventually) for eventually in spec.liveness},
+        lowest={bound.name: bound.low for bound in spec.bounds},
+        switches=[bound.name for bound in spec.bounds if is_switch(bound)],
+        proved=sorted(proved),
+        fixed=dict(fixed),
+        replaced=sorted(replacement for part in spec.parts for replacement in replacements_in(part)),
     )
 
 

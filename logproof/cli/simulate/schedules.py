@@ -68,7 +68,8 @@ def check_counterexamples(bug: str | None) -> Iterator[CheckedSchedule]:
         if name not in cluster_bugs or bug not in (None, name):
             continue
         found = entry_of(entry)
-        instance, trace = found.instance, found.violated.trace
+        instance = found.instance
+        trace = found.violated.trace
         with_bug = follow(instance, trace, Switches(**{name: True}))
         without_bug = follow(instance, trace, NO_BUGS)
         refused = trace.steps[with_bug.refused_step - 1].step.action
