@@ -20,6 +20,7 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any, Final
 
+from logproof.checkers.compiler.code_text import text_of_code
 from logproof.checkers.compiler.specs.cache_key import is_docstring
 from logproof.checkers.compiler.translation.source import definition_of
 from logproof.checkers.compiler.translation.syntax import copy_tree, walk
@@ -219,7 +220,7 @@ class Writer:
             and steps
             and all(one in function.__globals__.values() for one in steps)
         ):
-            joining = "initially" if "== False" in inspect.getsource(code) else "together"
+            joining = "initially" if "== False" in text_of_code(code) else "together"
             return f"{name} = {joining}({', '.join(map(self.value, steps))})"
         lines = []
         if domains := vars(function).get("domains"):

@@ -198,10 +198,10 @@ def appending(text):
         ),
         pytest.param(
             "model/protocol.py",
-            with_member("TopicPartition", "def __lt__(self, other): return False"),
+            replacing("\nNO_GENERATION", "\nNO_GENERATION = 0\nFORMER_GENERATION"),
             ASSIGNOR_PROOFS,
             ("group_offsets",),
-            id="a class that assignors use",
+            id="a constant that assignors use",
         ),
         pytest.param(
             OFFSETS_FUZZER,
@@ -213,12 +213,16 @@ def appending(text):
         pytest.param(
             OFFSETS_FUZZER,
             appending("from logproof.model.protocol import Topic\nTopic.further = 1"),
-            OTHER_RUNS[:2],
-            ASSIGNOR_PROOFS,
+            (*OTHER_RUNS, "group_offsets"),
+            (),
             id="a patch by a fuzzer",
         ),
         pytest.param(
-            "checkers/simulator/known/answered_before_commit.json", appending(" "), (), OTHER_RUNS, id="a saved run"
+            "checkers/simulator/known/answered_before_commit.json",
+            appending(" "),
+            (),
+            ("fuzz-elections-0", "fuzz-group-offsets-0"),
+            id="a saved run",
         ),
     ],
 )

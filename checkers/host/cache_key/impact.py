@@ -19,7 +19,12 @@ Code can also get a definition without naming it. Then each definition counts:
 Two further rules concern imports. A module with a tainted definition must still be importable, so this process tries
 that. And to add or remove an import is no effect if the process had finished loading that module beforehand.
 
-Left out: the effects of a module that was loaded only for other checks.
+A worker has also loaded the modules of all other checks. Their effects don't count, or each edit of a spec would repeat
+everything. But their patches count: an edit of one, or of a name that it takes from its own file, and a new file that
+has one.
+
+Left out: an effect of such a module that defines a name and also changes what other modules do, and what its patches
+take from other files.
 """
 
 import ast
@@ -81,6 +86,7 @@ class Taint:
     definitions: set[str] = field(default_factory=set)
     has_effects: bool = False
     has_class: bool = False
+    has_patches: bool = False
 
 
 def module_of(file: str) -> str:
@@ -163,6 +169,7 @@ class Impact:
         """`changed` has the files whose versions differ. The earlier source of one that is new or unknown is None."""
         self._sources = sources
         self._earlier = {file: earlier_source(file) for file in changed}
+        self._new_files = [file for file, source in self._earlier.items() if source is None]
         self._edit_of = cache(self._compare)
         self.files = {file for file in changed if not self._means_the_same(file)}
         """The files that are edited, new or gone, and those that a new one hides."""
@@ -190,15 +197,19 @@ class Impact:
             return True
         if any(self._is_hit(file, self._edit_of(file), use) or self._has_other_steps(file, use) for file in edited):
             return True
+        loaded = (file for file in self.files if file in use.import_ranks or file in self._new_files)
+        if any(self._edit_of(file).has_patches for file in loaded):
+            return True
         taints = {file: taint for file, taint in self._taints.items() if file in use.files}
         if any(self._is_hit(file, taint, use) for file, taint in taints.items()):
             return True
         redefined = [file for file, taint in taints.items() if taint.definitions]
-        if redefined and self._sources.reflects(use, ANY_NAME):
-            return True
-        if any(taint.has_class for taint in taints.values()) and self._sources.reflects(use, ANY_CLASS):
-            return True
-        return not all(map(self._sources.can_import, {*redefined, *edited}))
+        has_class = any(taint.has_class for taint in taints.values())
+        return (
+            (bool(redefined) and self._sources.reflects(use, ANY_NAME))
+            or (has_class and self._sources.reflects(use, ANY_CLASS))
+            or not all(map(self._sources.can_import, {*redefined, *edited}))
+        )
 
     def _is_hit(self, file: str, taint: Taint, use: Use) -> bool:
         if taint.has_effects or (taint.definitions and file.startswith(use.exposed)):
@@ -215,10 +226,11 @@ class Impact:
         """The parts whose own text differs. The steps depend on the process, and are compared apart."""
         earlier, today = self._outlines(file)
         if earlier is None or today is None:
-            return Taint(has_effects=True)
+            return Taint(has_effects=True, has_patches=any(one and one.patches.text for one in (earlier, today)))
         definitions = differing(earlier.definitions, today.definitions)
         has_class = not definitions.isdisjoint({*earlier.bases, *today.bases})
-        return Taint(differing(earlier.bodies, today.bodies), definitions, has_class=has_class)
+        has_patches = earlier.patches.text != today.patches.text or any(map(today.patches.uses, definitions))
+        return Taint(differing(earlier.bodies, today.bodies), definitions, has_class=has_class, has_patches=has_patches)
 
     def _has_other_steps(self, file: str, use: Use) -> bool:
         """Whether the effects differ, or the imports that have loaded something."""

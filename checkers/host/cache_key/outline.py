@@ -4,6 +4,7 @@
     a definition   a statement that does nothing but bind a name: a constant, an import, or a function or a class
                    without the bodies. It matters only to the code that uses this name
     the effects    all other statements. They may change anything, such as a table in another module
+    the patches    those effects that look as if they did: they define no name, or they use `setattr` or the like
 
 A statement is a definition only if it has one of a few forms. It calls nothing but `HARMLESS_CALLS`, and has no
 decorator but `HARMLESS_DECORATORS`. So `LIMIT = 2 * SIZE` is one, and `RULE = rule_of(...)` is an effect.
@@ -51,6 +52,7 @@ MAY_REFLECT: Final = re.compile(
     rb"|eval\b|exec\b|import \*|from \.|import logproof|from logproof |(?:from|import) (?:model|specs|checkers)\b"
 )
 """Matches each source in which `ANY_NAME` or `ANY_CLASS` can be found."""
+SETTERS: Final = frozenset({"setattr", "delattr", "__setattr__", "__dict__", "vars", "exec", "eval"})
 NAMING_OF_RULES: Final = "name_rules(globals())"
 """It touches only rules. A definition can't make one, since that takes a call."""
 
@@ -92,6 +94,7 @@ class Outline:
         self.definitions = defaultdict[str, Part](Part)
         self.effects = Part()
         """Only its mentions. The texts are in `steps`."""
+        self.patches = Part()
         self.steps = list[str | Import]()
         """The effects and the imports, in their order."""
         self.bases: dict[str, list[ast.expr]] = {}
@@ -135,6 +138,8 @@ class Outline:
             self.steps.append(ast.dump(statement))
             self.effects.mentions |= mentions
             self._effects_so_far += 1
+            if is_patch(statement, mentions):
+                self.patches.add(ast.dump(statement), mentions)
             return
         # A definition that is moved may get another value: it may pass an effect, or a binding of a name that it uses.
         heads = {mention.partition(".")[0] for mention in mentions}
@@ -243,6 +248,19 @@ def outline_of(file: str, source: bytes) -> Outline | None:
     """None if the source is no Python."""
     tree = tree_of(source)
     return None if tree is None else Outline(file, tree)
+
+
+def is_patch(statement: ast.stmt, mentions: Iterable[str]) -> bool:
+    if any(word in SETTERS for mention in mentions for word in mention.split(".")):
+        return True
+    match statement:
+        case ast.Assign(targets):
+            return any(isinstance(node, ast.Attribute | ast.Subscript) for one in targets for node in ast.walk(one))
+        case ast.AnnAssign(target):
+            return not isinstance(target, ast.Name)
+        case ast.Expr():
+            return not is_text(statement) and ast.unparse(statement) != NAMING_OF_RULES
+    return not isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef)
 
 
 def is_text(statement: ast.stmt) -> bool:

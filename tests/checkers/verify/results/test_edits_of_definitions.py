@@ -12,6 +12,8 @@ from tests.tree import ROOT
 
 CHECK = GuaranteeCheck("it", "", "", (), partial(hold, "fine"), roots=("checkers/engine.py",))
 MESSAGES, RUN, OTHER = "model/messages.py", "checkers/run.py", "checkers/other.py"
+FOREIGN = "model/foreign.py"
+"""It was loaded only for other checks."""
 FILES = {
     "model/__init__.py": "",
     "model/early.py": "EARLY = 1\n",
@@ -42,6 +44,7 @@ def idle(): return UNUSED
 """,
     OTHER: "import re\nOTHER = 1\ndef drive(): return OTHER\n",
     "checkers/engine.py": "from logproof.checkers.run import run\n",
+    FOREIGN: "from logproof.model.messages import TABLE\nSIZE = 1\nTABLE[0] = SIZE\n",
     "model/late.py": "LATE = 1\n",
     "checkers/known/one.json": "1",
     prose.FILE: (ROOT / prose.FILE).read_text(),
@@ -68,7 +71,9 @@ def is_repeated(tmp_path, monkeypatch):
         called = FUNCTIONS | (functions or {})
         recorded = {name: called.get(name, ()) for name in modules if called.get(name, ()) is not None}
         ranks = {name: (rank, rank) for rank, name in enumerate(modules)}
-        code = UsedCode(tuple(modules), functions=recorded, import_ranks=ranks, **used)
+        code = UsedCode(
+            tuple(name for name in modules if name != FOREIGN), functions=recorded, import_ranks=ranks, **used
+        )
         KeptResults(tmp_path / "results").keep([(CHECK, hold("fine"), 0)], code)
         assert old in files.get(file, "")
         write({file: files.get(file, "").replace(old, new, 1)})
@@ -236,6 +241,25 @@ def test_a_decorator_is_harmless_only_if_it_is_the_one_of_python(is_repeated):
 )
 def test_a_new_file_counts_only_if_it_hides_a_module(is_repeated, file, expected):
     assert is_repeated(file, "", "1") == expected
+
+
+@pytest.mark.parametrize("file", [FOREIGN, "model/new.py"])
+@pytest.mark.parametrize(
+    ("statement", "expected"),
+    [
+        ("SPEC = messages.make()", False),
+        ("messages.LIMIT = 0", True),
+        ("messages.TABLE.clear()", True),
+        ("_ = setattr(messages, 'LIMIT', 0)", True),
+    ],
+)
+def test_of_a_module_that_the_check_does_not_import_only_patches_count(is_repeated, file, statement, expected):
+    source = FILES.get(file, "")
+    assert is_repeated(file, source, f"{source}{statement}\n") == expected
+
+
+def test_a_constant_counts_if_a_patch_beside_it_uses_it(is_repeated):
+    assert is_repeated(FOREIGN, "SIZE = 1", "SIZE = 2")
 
 
 SENTENCE = prose.FILE, "Little's law holds on", "Little's law is true on"
