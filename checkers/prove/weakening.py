@@ -83,7 +83,8 @@ class Claimed:
         properties = *spec.invariants, *spec.step_properties, *self.invariants, *self.step_properties, *of_liveness
         values: dict[str, Callable[..., object]] = {"initial": spec.initial, "State": spec.state}
         inherited = (base for base in spec.state.__mro__[1:] if issubclass(base, Record) and base is not Record)
-        values |= {f"State_{number}": base for number, base in enumerate(inherited, 2)}
+        for number, base in enumerate(inherited, 2):
+            values[f"State_{number}"] = base
         named: tuple[Callable[..., object], ...] = *spec.actions, *properties, *spec.records
         for value in named:
             values.setdefault(value.__name__, value)

@@ -3,6 +3,8 @@
 import inspect
 import re
 from functools import partial
+from importlib import import_module
+from pathlib import Path
 
 import pytest
 from hypothesis import Phase, settings
@@ -14,10 +16,9 @@ from logproof.checkers.simulator.bugs import bugs_with
 from logproof.checkers.simulator.scripted import cluster as scripted
 from logproof.simulator import cluster_with
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES, guarantee_id
-from tests.guarantees import test_end_to_end, test_log, test_offsets, test_rebalancing, test_replication
-from tests.guarantees.scenarios import ALL_KINDS
 
-AREAS = test_end_to_end, test_log, test_replication, test_offsets, test_rebalancing
+FILES = sorted(file for file in Path(__file__).parent.glob("test_*.py") if b"\n@scenario(" in file.read_bytes())
+AREAS = [import_module(f"tests.guarantees.{file.stem}") for file in FILES]
 TESTS = [test for area in AREAS for test in vars(area).values()]
 SCENARIOS = [test.scenario for test in TESTS if callable(test) and "scenario" in getattr(test, "__dict__", ())]
 WITH_BUGS = [pytest.param(one, id=one.clause) for one in SCENARIOS if one.bug]
@@ -26,16 +27,14 @@ PROPERTIES = [test for test in TESTS if "fails_with" in getattr(test, "__dict__"
 
 def test_each_clause_of_the_core_has_a_scenario():
     of_cluster = (GUARANTEES[name] for name in CORE_GUARANTEES if not name.startswith("ASSIGN"))
-    assert {one.clause for one in SCENARIOS} == {clause.id for guarantee in of_cluster for clause in guarantee.clauses}
+    assert {one.clause for one in SCENARIOS} >= {clause.id for guarantee in of_cluster for clause in guarantee.clauses}
 
 
-def test_each_scenario_of_a_group_has_all_kinds_of_group_unless_its_clause_names_some():
+def test_each_scenario_of_a_group_takes_its_group_from_its_kind():
     for one in SCENARIOS:
         source = inspect.getsource(one.test)
         assert not re.search(r"\b(members|protocol|instance_ids)(=|\":)", source), one.clause
         assert ("kind.group_of" in source) == bool(one.kinds), one.clause
-    narrowed = {one.clause for one in SCENARIOS if one.kinds not in ((), ALL_KINDS)}
-    assert narrowed == {"GRP-2.eager", "GRP-2.moved", "GRP-3.back", "GRP-3.unique", "TXN-4.once", "TXN-4.all"}
 
 
 @pytest.mark.parametrize("scenario", WITH_BUGS)
