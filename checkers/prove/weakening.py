@@ -79,13 +79,14 @@ class Claimed:
     def stored_values(self) -> dict[str, Callable[..., object]]:
         """The functions and the record classes for which this claim answers, by their names."""
         spec = self.spec
-        of_liveness = (one for live in spec.liveness for one in (live.goal, live.trigger) if one is not None)
-        properties = *spec.invariants, *spec.step_properties, *self.invariants, *self.step_properties, *of_liveness
         values: dict[str, Callable[..., object]] = {"initial": spec.initial, "State": spec.state}
         inherited = (base for base in spec.state.__mro__[1:] if issubclass(base, Record) and base is not Record)
         for number, base in enumerate(inherited, 2):
             values[f"State_{number}"] = base
-        named: tuple[Callable[..., object], ...] = *spec.actions, *properties, *spec.records
+        named: list[Callable[..., object]] = [*spec.actions, *spec.invariants, *spec.step_properties]
+        named += [*self.invariants, *self.step_properties]
+        named += [one for live in spec.liveness for one in (live.goal, live.trigger) if one is not None]
+        named += spec.records
         for value in named:
             values.setdefault(value.__name__, value)
         return values
