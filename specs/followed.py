@@ -45,9 +45,3 @@ MAIN_SPECS: Final = tuple(
     )
 )
 """The specs that are explored, proved and followed, and whose properties are evaluated after each step of a run."""
-ONLY_GUARDS: Final[Mapping[str, tuple[str, ...]]] = {
-    "partition_log": ("LOG-2.sent", "OFF-4.skip", "OFF-4.repeat"),
-    "whole_replication": ("REP-5.leader", "REP-5.isr"),
-    "group_offsets": ("OFF-3", "OFF-5"),
-}
-"""The clauses whose theorems only repeat a guard of their main spec. Replication proves the other ones of the log."""

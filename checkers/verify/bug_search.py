@@ -56,7 +56,8 @@ def save_run_of(bug: str) -> Path | None:
     """Find and shrink a run of a bug, and save it in the cache. None if there is no such bug. Raises UserError."""
     if bug not in injectable_bugs():
         return None
-    found = search_for(bug)
+    clause = FACTS[bug].get("breaks") if bug in FACTS else None
+    found = search_for(bug, partial(is_violation_of, clause, FACTS[bug].get("violates", "")) if clause else None)
     if found is None:
         raise UserError(f"{bug}: no seed shows this bug alone. {injectable_bugs()[bug].description}")
     path = cache_folder() / f"{bug}.json"

@@ -7,7 +7,6 @@ from logproof.checkers.verify.results.clause_specs import specs_of
 from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.runner import Result
 lazy from logproof.checkers.verify.results.main_spec_runs import MainSpecRuns, count_main_spec_runs
-lazy from logproof.specs.followed import ONLY_GUARDS
 
 
 def describe_main_specs(coverage: Coverage, results: Sequence[Result]) -> Iterator[str]:
@@ -19,8 +18,8 @@ def describe_main_specs(coverage: Coverage, results: Sequence[Result]) -> Iterat
     for name, counts in count_main_spec_runs(results).items():
         if name in followed and counts.runs:
             yield f"within the proof of {name}: {describe_share(counts)}"
-    for spec, guarded in ONLY_GUARDS.items():
-        if guards := [clause.id for clause in clauses if clause.id in guarded]:
+    for spec in dict.fromkeys(clause.only_guard_of for clause in clauses):
+        if spec and (guards := [clause.id for clause in clauses if clause.only_guard_of == spec]):
             yield (
                 f"only a guard: {spec} demands {' and '.join(guards)} of each step. So its proof repeats that guard, "
                 "and only runs and smaller specs show that a protocol keeps it."

@@ -74,6 +74,8 @@ class Clause:
     """The letters of the kinds of evidence that can apply. For example, no history shows a change of the ISR."""
     only_forbids: bool = False
     """Of a proved clause: it says that a step is refused or changes nothing, so its proof needs no `DroppedEffect`."""
+    only_guard_of: str = ""
+    """The main spec, if the clause's theorem only repeats a guard of it, and needs no invariant."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,6 +151,7 @@ _TABLE = (
             "LOG-2.sent",
             "The records of an idempotent producer are in a partition in the order in which it sent them.",
             only_forbids=True,
+            only_guard_of="partition_log",
         ),
         needs="ESH",
         source="Lamport, Time, Clocks, and the Ordering of Events; Mattern, Virtual Time and Global States",
@@ -425,12 +428,18 @@ _TABLE = (
     ),
     _guarantee(
         "Stale epochs are fenced",
-        Clause("REP-5.leader", "A broker refuses a request with an outdated leader epoch.", only_forbids=True),
+        Clause(
+            "REP-5.leader",
+            "A broker refuses a request with an outdated leader epoch.",
+            only_forbids=True,
+            only_guard_of="whole_replication",
+        ),
         Clause(
             "REP-5.isr",
             "The controller refuses a change of the ISR with an outdated partition epoch or broker epoch.",
             kinds="EPS",
             only_forbids=True,
+            only_guard_of="whole_replication",
         ),
         Clause("REP-5.fenced", "A fenced broker is not added to an ISR, and does not stay in one.", kinds="EPS"),
         needs="ESH",
@@ -608,14 +617,21 @@ _TABLE = (
             "An offset expires only when the retention time has passed, and the group is empty or no member "
             "subscribes to its topic.",
             only_forbids=True,
+            only_guard_of="group_offsets",
         ),
         needs="ES",
         source="KIP-186, KIP-211, KIP-496; OffsetMetadataManager",
     ),
     _guarantee(
         "Polls neither skip nor repeat",
-        Clause("OFF-4.skip", "While a consumer owns a partition, its polls skip no record."),
-        Clause("OFF-4.repeat", "While a consumer owns a partition, its polls return no record twice."),
+        Clause(
+            "OFF-4.skip", "While a consumer owns a partition, its polls skip no record.", only_guard_of="partition_log"
+        ),
+        Clause(
+            "OFF-4.repeat",
+            "While a consumer owns a partition, its polls return no record twice.",
+            only_guard_of="partition_log",
+        ),
         needs="ESH",
         source="org.apache.kafka.clients.consumer.internals.SubscriptionState, Fetcher",
     ),
@@ -625,6 +641,7 @@ _TABLE = (
             "OFF-5",
             "A committed offset is deleted with its topic: a new topic of the same name begins without committed "
             "offsets.",
+            only_guard_of="group_offsets",
         ),
         needs="ES",
         source="KIP-516; org.apache.kafka.coordinator.group.GroupCoordinatorService.handleTopicsDeletion",

@@ -210,6 +210,15 @@ def test_a_bug_without_a_saved_run_is_the_control_of_its_clause(check_without_sa
     assert has_evidence(coverage_without([check], [runs]))  # as with --quick
 
 
+def test_replay_searches_for_the_clause_that_a_bug_names(monkeypatch):
+    bug = "reassignment_keeps_old_lists"
+    monkeypatch.setitem(SUBJECTS, "elections", replace(SUBJECTS["elections"], seeds=Seeds(0, 0, 0, 200)))
+    assert bug_search.save_run_of(bug).exists()
+    monkeypatch.setitem(FACTS, bug, FACTS[bug] | {"breaks": "OFF-1.kept"})
+    with pytest.raises(UserError, match="no seed shows this bug"):
+        bug_search.save_run_of(bug)
+
+
 def test_a_bug_must_name_a_clause_that_exists(check_without_saved_run):
     with pytest.raises(UserError, match=r"the bug unfenced_commit has breaks='OFF-1\.fence'; that must be the id of"):
         check_without_saved_run("unfenced_commit", "OFF-1.fence")

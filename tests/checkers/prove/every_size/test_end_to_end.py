@@ -11,12 +11,12 @@ from logproof.checkers.prove.every_size.prover import Prover
 from logproof.checkers.prove.included import beside_induction, read_table
 from logproof.checkers.prove.logic.solving import QUICK, USUAL
 from logproof.checkers.verify.model_checking import expected_violations
-from logproof.specs.catalogue import find_spec
+from logproof.specs.catalogue import find_spec, guarantees
 from logproof.specs.catalogue.hypotheses import BASES_END_TO_END, BASES_EXACTLY_ONCE
 from logproof.specs.end_to_end import spec as end_to_end
 from logproof.specs.end_to_end.transactions import steps
 from logproof.specs.end_to_end.without_assumptions import DROPPED_BY
-from logproof.specs.followed import MAIN_SPECS, ONLY_GUARDS
+from logproof.specs.followed import MAIN_SPECS
 from logproof.specs.language import Variant, action
 from logproof.specs.language.instance import FIXED, Instance
 from tests.tree import ROOT
@@ -91,4 +91,4 @@ def test_a_clause_whose_proofs_need_no_invariant_is_called_only_a_guard():
                     needs_invariant[clause] = needs_invariant.get(clause, False) or predicate.__name__ in helped
     without = {clause for clause, is_needed in needs_invariant.items() if not is_needed}
     inductive_alone = {"REP-5.fenced"}  # an invariant that several actions must keep together
-    assert without - inductive_alone <= {clause for clauses in ONLY_GUARDS.values() for clause in clauses}
+    assert without - inductive_alone <= {name for name, clause in guarantees.CLAUSES.items() if clause.only_guard_of}
