@@ -266,7 +266,8 @@ def threads_of(world: World) -> Threads:
     """The threads of a world. A world without any does not pay for them."""
     threads = started_threads(world)
     if threads is None:
-        world.threads = threads = Threads(world)
+        threads = Threads(world)
+        world.threads = threads
         world.on_threads()
     return threads
 

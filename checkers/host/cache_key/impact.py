@@ -74,7 +74,8 @@ class Use:
 
     def has_loaded_before(self, file: str, importer: str) -> bool:
         """Whether a module was complete when another one began to load."""
-        first, second = self.import_ranks.get(file), self.import_ranks.get(importer)
+        first = self.import_ranks.get(file)
+        second = self.import_ranks.get(importer)
         return first is not None and second is not None and first[0] < second[0] and first[1] < second[1]
 
 
@@ -176,7 +177,8 @@ class Impact:
         self.files |= {hidden for file in self.files for hidden in self._hidden_by(file)}
 
     def _means_the_same(self, file: str) -> bool:
-        earlier, source = self._earlier[file], self._sources.by_file.get(file)
+        earlier = self._earlier[file]
+        source = self._sources.by_file.get(file)
         return earlier is not None and source is not None and mean_the_same(earlier, source)
 
     def _hidden_by(self, file: str) -> Iterator[str]:
@@ -294,7 +296,8 @@ class Spread:
                 self._taint_users(f"{module_of(file)}.{path}")
 
     def _taint_own_parts(self, file: str, name: str) -> None:
-        taint, outline = self.taints[file], self._sources.outline(file)
+        taint = self.taints[file]
+        outline = self._sources.outline(file)
         taint.definitions.add(name)
         if outline is not None:
             taint.bodies.update(body for body in outline.bodies if overlap(body, name))
@@ -319,7 +322,9 @@ class Spread:
             return
         outline = self._sources.outline(file)
         full_name = ".".join((module, *rest))
-        for alias, origin in outline.aliases if outline else ():
+        if outline is None:
+            return
+        for alias, origin in outline.aliases:
             if overlap(origin, full_name):
                 self.taint_definition(file, alias + full_name[len(origin) :])
 

@@ -80,7 +80,12 @@ def used_code(roots: tuple[str, ...]) -> UsedCode:
         outside = {name: outside_version(name) for name in set(outside_code())}
     functions = {file: names for file, names in USED.by_file().items() if file not in read_files}
     return UsedCode(
-        tuple(sorted({*imported, *read_files})), outside, inputs, functions, tuple(exposed), USED.import_ranks
+        files=tuple(sorted({*imported, *read_files})),
+        outside_versions=outside,
+        inputs=inputs,
+        functions=functions,
+        exposed=tuple(exposed),
+        import_ranks=USED.import_ranks,
     )
 
 
@@ -239,7 +244,8 @@ class KeptResults:
     def _compare_code(self, tree: str, packed_code: bytes, roots: tuple[str, ...]) -> Change:
         if tree == self.sources.version:
             return Change.NONE
-        impact, used = self.sources.impact_since(tree), unpack(packed_code, UsedCode)
+        impact = self.sources.impact_since(tree)
+        used = unpack(packed_code, UsedCode)
         if impact is None or used is None:
             return Change.OTHER_CODE
         if used.functions:
