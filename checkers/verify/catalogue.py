@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 from dataclasses import replace
 from types import ModuleType
-from typing import Final
 
 from logproof.checkers.host.cache_key.used_modules import file_name
 from logproof.checkers.verify import (
