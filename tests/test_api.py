@@ -25,7 +25,8 @@ def test_neither_the_package_nor_its_pytest_plugin_loads_anything_heavy() -> Non
 
 def test_every_name_is_there_and_the_language_is_complete() -> None:
     assert [name for name in logproof.__all__ if not hasattr(logproof, name)] == []
-    assert set(language.__all__) <= set(logproof.__all__) <= set(dir(logproof))
+    exported = set(language.__all__) - {"Role"}  # `import *` must not hide the simulator's Role
+    assert exported <= set(logproof.__all__) <= set(dir(logproof))
     assert logproof.Spec is language.Spec
     with pytest.raises(AttributeError, match="has no attribute 'exploer'"):
         _ = logproof.exploer  # type: ignore[attr-defined]

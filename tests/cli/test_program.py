@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import subprocess
 import sys
 
 import pytest
@@ -23,11 +24,12 @@ def run_program(monkeypatch: pytest.MonkeyPatch, encoding: str, *arguments: str)
         return code, written.getvalue().decode(encoding)
 
 
-def test_a_failed_import_is_no_violation(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    monkeypatch.setitem(sys.modules, "logproof.cli.main", None)
-    monkeypatch.setattr(sys, "argv", ["logproof", "list"])
-    assert program.main() == 2
-    assert capsys.readouterr().err.startswith("logproof: can't run, no verdict: ModuleNotFoundError: ")
+def test_a_failed_import_is_no_violation() -> None:
+    """In a new process, since this one may have the module already."""
+    code = f"import sys, {program.__name__} as it; sys.modules['logproof.cli.main'] = None; sys.exit(it.main())"
+    done = subprocess.run([sys.executable, "-c", code, "list"], capture_output=True, text=True, check=False)  # noqa: S603
+    assert done.returncode == 2
+    assert done.stderr.startswith("logproof: can't run, no verdict: ModuleNotFoundError: ")
 
 
 def test_drawings_are_printed_in_any_encoding(monkeypatch: pytest.MonkeyPatch) -> None:

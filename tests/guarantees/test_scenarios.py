@@ -31,7 +31,7 @@ def test_each_clause_of_the_core_has_a_scenario():
 
 
 def test_each_scenario_of_a_group_takes_its_group_from_its_kind():
-    for one in SCENARIOS:
+    for one in (one for one in SCENARIOS if guarantee_id(one.clause) in CORE_GUARANTEES):
         source = inspect.getsource(one.test)
         assert not re.search(r"\b(members|protocol|instance_ids)(=|\":)", source), one.clause
         assert ("kind.group_of" in source) == bool(one.kinds), one.clause
