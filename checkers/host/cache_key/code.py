@@ -13,8 +13,10 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cache
+from importlib.machinery import all_suffixes
 from importlib.metadata import PackageNotFoundError, requires, version
 from importlib.util import find_spec
+from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
@@ -24,6 +26,8 @@ PACKAGE: Final = __name__.partition(".")[0]
 PARTS: Final = ("checkers", "model", "reports", "specs", "systems")
 """The packages in logproof. In a checkout, their folders are beside that of the package, not in it."""
 PYTHON: Final = "python"
+LIBRARY_MODULES: Final = {"z3-solver": "z3", "pyyaml": "yaml", "python-hcl2": "hcl2"}
+"""The required libraries whose modules have other names."""
 LOOKS_FOR_ITS_FOLDER: Final = re.compile(rb"__fil[e]__")  # written so that it isn't found here
 
 
@@ -57,8 +61,9 @@ def imported_modules() -> list[str]:
 
 @cache
 def installed_versions() -> CacheKey:
-    """The versions of Python and of the libraries that logproof needs."""
-    return CacheKey({name: version_of(name) for name in (PYTHON, *libraries())})
+    """The versions of Python and of the libraries that logproof needs. A file that hides one counts, too."""
+    versions = {name: version_of(name) for name in (PYTHON, *libraries())}
+    return CacheKey(versions | {str(file): digest_of([file.read_bytes()]) for file in hiding_modules()})
 
 
 def version_of(name: str) -> str:
@@ -83,6 +88,23 @@ def libraries() -> tuple[str, ...]:
         return ("unknown requirements",)  # they have no version, so nothing is kept
     names = (re.match(r"[\w.-]+", requirement) for requirement in needed if "extra ==" not in requirement)
     return tuple(sorted(name[0] for name in names if name))
+
+
+@cache
+def required_modules() -> frozenset[str]:
+    """The top modules of the libraries that logproof needs."""
+    return frozenset(LIBRARY_MODULES.get(name.lower(), name.lower().replace("-", "_")) for name in libraries())
+
+
+def hiding_modules() -> Iterator[Path]:
+    """The files on Python's path that take the place of a standard module or of a library, such as a user's `z3.py`."""
+    names = sys.stdlib_module_names | required_modules()
+    for folder in takewhile(lambda entry: Path(entry) != Path(os.__file__).parent, sys.path):
+        with suppress(OSError):
+            for path in sorted(Path(folder).iterdir()):
+                file = path / "__init__.py" if path.is_dir() else path
+                if path.name.partition(".")[0] in names and file.name.endswith(tuple(all_suffixes())) and file.exists():
+                    yield file
 
 
 def is_module(name: str) -> bool:

@@ -4,7 +4,7 @@
     a definition   a statement that does nothing but bind a name: a constant, an import, or a function or a class
                    without the bodies. It matters only to the code that uses this name
     the effects    all other statements. They may change anything, such as a table in another module
-    the patches    those effects that look as if they did: they define no name, or they use `setattr` or the like
+    the patches    those effects that look as if they did: they define no name, or use `setattr`, `update` or the like
 
 A statement is a definition only if it has one of a few forms. It calls nothing but `HARMLESS_CALLS`, and has no
 decorator but `HARMLESS_DECORATORS`. So `LIMIT = 2 * SIZE` is one, and `RULE = rule_of(...)` is an effect.
@@ -53,6 +53,11 @@ MAY_REFLECT: Final = re.compile(
 )
 """Matches each source in which `ANY_NAME` or `ANY_CLASS` can be found."""
 SETTERS: Final = frozenset({"setattr", "delattr", "__setattr__", "__dict__", "vars", "exec", "eval"})
+MUTATORS: Final = (
+    ".add", ".append", ".clear", ".discard", ".extend", ".insert", ".pop", ".popitem", ".remove", ".reverse",
+    ".setdefault", ".sort", ".update",
+)  # fmt: skip
+"""The methods that change a list, a set or a dict."""
 NAMING_OF_RULES: Final = "name_rules(globals())"
 """It touches only rules. A definition can't make one, since that takes a call."""
 
@@ -251,7 +256,7 @@ def outline_of(file: str, source: bytes) -> Outline | None:
 
 
 def is_patch(statement: ast.stmt, mentions: Iterable[str]) -> bool:
-    if any(word in SETTERS for mention in mentions for word in mention.split(".")):
+    if any(not SETTERS.isdisjoint(mention.split(".")) or mention.endswith(MUTATORS) for mention in mentions):
         return True
     match statement:
         case ast.Assign(targets):

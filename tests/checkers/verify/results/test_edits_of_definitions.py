@@ -250,6 +250,7 @@ def test_a_new_file_counts_only_if_it_hides_a_module(is_repeated, file, expected
         ("SPEC = messages.make()", False),
         ("messages.LIMIT = 0", True),
         ("messages.TABLE.clear()", True),
+        ("OLD = messages.TABLE.pop(0)", True),
         ("_ = setattr(messages, 'LIMIT', 0)", True),
     ],
 )

@@ -53,6 +53,13 @@ def test_a_change_outside_the_model_repeats_a_check(tmp_path, statement):
     assert run(tmp_path, statement) == ["holds", "False"]
 
 
+def test_a_new_file_that_hides_a_standard_module_repeats_a_check(tmp_path):
+    statement = "import colorsys; assert colorsys.rgb_to_hls"
+    assert [run(tmp_path, statement) for _ in range(2)] == [["holds", "False"], ["holds", "True"]]
+    (tmp_path / "colorsys.py").write_text("rgb_to_hls = 1")
+    assert run(tmp_path, statement) == ["holds", "False"]
+
+
 def test_a_module_of_the_model_counts_although_no_source_names_it(tmp_path):
     statement = "import pkgutil; pkgutil.resolve_name('.'.join(['logproof', 'model', 'theory', 'clocks']))"
     files = run(tmp_path, statement)
