@@ -27,10 +27,11 @@ PROGRAMS = (
     "pip ",
     "pytest",
     "python -m tests.mutation",
+    "python -m tools.unneeded",
     "python tools/regenerate.py",
     "python tools/refresh_known_runs.py",
 )
-"""Each has a test below."""
+"""Each has a test below, or in tests/test_unneeded.py."""
 RUN_ELSEWHERE = {"pytest", "python -m build"}
 """By .ci/run, and by tests/test_installed.py."""
 NOT_RUN = r"kafka-[\w.-]+ |kcat |dask |go install |docker compose |terraform |pytest -n$"

@@ -37,7 +37,7 @@ def test_a_tier_keeps_its_budget(tier, tests_by_tier):
 
 
 def test_the_listed_paths_exist():
-    assert [path for path in (*tiers.PLAIN, *tiers.NEVER_SLOW) if not (ROOT / path).exists()] == []
+    assert [path for path in (*tiers.PLAIN, *tiers.NEVER_SLOW) if not (ROOT / path.partition("::")[0]).exists()] == []
 
 
 CONFTEST = """

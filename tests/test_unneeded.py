@@ -1,5 +1,9 @@
 """The report for maintainers tells a needed part of a spec from one that is not."""
 
+import runpy
+
+import pytest
+
 from logproof.simulator import start_cluster
 from tools.unneeded import __main__ as report
 from tools.unneeded.by_runs import FollowedRun, RunNeeds
@@ -43,3 +47,10 @@ def test_the_report_names_only_what_is_not_needed(monkeypatch):
     assert guard == f"  {parts[0]}"
     # Without it, the index is -1. That is a fault, so the property is false in the same states.
     assert conditions == ["  consumers_see_the_log: 0 < reader.position"]
+
+
+def test_the_program_refuses_an_unknown_spec(monkeypatch, capsys):
+    monkeypatch.setattr("sys.argv", ["unneeded", "partition_lag"])
+    with pytest.raises(SystemExit, match="2"):
+        runpy.run_path(report.__file__, run_name="__main__")
+    assert "partition_log" in capsys.readouterr().err

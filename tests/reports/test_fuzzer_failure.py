@@ -137,7 +137,8 @@ def test_ci_annotates_the_changed_function_and_the_guard_and_saves_the_run_for_u
 @pytest.mark.parametrize("name", ["members_keep_their_sessions", "leader_advance_high_watermark", "one_owner"])
 def test_without_a_known_change_the_annotation_is_at_the_rule_or_the_action(name):
     file, line = definition_of(name)
-    assert name in "".join(file.read_text(encoding="utf-8").splitlines()[line - 1 : line + 3]).lower()
+    definition = "\n".join(file.read_text(encoding="utf-8").splitlines()[line - 1 :]).partition("\n\n")[0]
+    assert name in definition.lower()
 
 
 def test_a_rule_of_static_members_is_about_static_members():

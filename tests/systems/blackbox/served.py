@@ -12,10 +12,10 @@ import pytest
 
 from logproof.checkers.simulator.bugs import PARTS, bugs_of
 from logproof.model.cluster import events
+from logproof.systems.serve import kafka_cluster
 from logproof.systems.wire import live_cluster
 from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners, pass_through
-from logproof.testing import kafka_cluster
 
 SETTINGS = {"log.retention.check.interval.ms": 200}
 

@@ -16,8 +16,8 @@ from hypothesis import HealthCheck, given, settings
 from logproof.systems.blackbox.sequences import differences, recorded_sequences
 from logproof.systems.brokers.kafka_cluster import KafkaCluster as ApacheKafka
 from logproof.systems.kafka_client.connection import errors_in
+from logproof.systems.serve import kafka_cluster
 from logproof.systems.wire.control import Control
-from logproof.testing import kafka_cluster
 from tests.systems.wire.known_differences import KNOWN
 from tests.systems.wire.player import Cluster
 from tests.systems.wire.sequences import THEMES, sequences_of

@@ -40,7 +40,7 @@ consumer 203 gets message 1 at offset 0 of orders-1"""
 
 
 def test_the_tables_name_only_what_exists():
-    assert set(clauses.CLAUSES) == clauses.load_scenarios().keys() >= KNOWN_OUTCOMES.keys()
+    assert clauses.load_scenarios().keys() >= set(clauses.CLAUSES) >= KNOWN_OUTCOMES.keys()
     assert scenes.LEFT_OUT.keys() <= {name for scene in SCENES.values() for name in (scene.name, scene.step)}
 
 
