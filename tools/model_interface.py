@@ -116,7 +116,9 @@ def imported_names(source: str, is_module: Callable[[str], bool]) -> Iterator[tu
                     modules[one.asname or one.name] = name
                 else:
                     yield str(node.module), one.name, one.lineno
-    for node in nodes if modules else ():
+    if not modules:
+        return
+    for node in nodes:
         if isinstance(node, ast.Attribute) and (module := modules.get(ast.unparse(node.value))):
             yield module, node.attr, node.lineno
 
